@@ -1,4 +1,4 @@
-// A real etcd and kube-apiserver on loopback, from conda-forge. The restore benchmark uses them too.
+// A real etcd and kube-apiserver on loopback. The tests take them from conda-forge, and the restore benchmark from the PATH.
 import { generateKeyPairSync } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,7 +10,10 @@ import { must } from "../support/cluster.ts";
 import { runProgram, startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
-export type RealPrograms = Readonly<Record<"etcd" | "etcdctl" | "apiserver", string>>;
+export interface RealPrograms extends Readonly<Record<"etcd" | "etcdctl" | "apiserver", string>> {
+  /** From etcd 3.6 on, etcdctl cannot restore a snapshot. */
+  readonly etcdutl?: string;
+}
 
 /** @returns undefined without micromamba */
 export async function realPrograms(version: string): Promise<RealPrograms | undefined> {
@@ -92,7 +95,10 @@ export async function startKubernetes(
     `--initial-cluster=default=${peer}`,
     `--initial-advertise-peer-urls=${peer}`,
   ];
-  if (snapshot !== undefined) await etcdctl("snapshot", "restore", snapshot, ...member);
+  if (snapshot !== undefined) {
+    const restore = ["snapshot", "restore", snapshot, ...member];
+    must("the restore", await runProgram(programs.etcdutl ?? programs.etcdctl, restore, { timeoutMs: 600_000 }));
+  }
   await using cleanup = new AsyncDisposableStack();
   const start = (file: string, args: string[]) =>
     cleanup.adopt(startProgram(file, args), async (program) => {

@@ -18,7 +18,7 @@ const drills = [
 ];
 
 /** The scheduler and the controllers should act this soon after their server is lost. */
-const takeoverTargetMs = 5_000;
+const takeoverTargetMs = 2_000;
 
 export async function benchDrills(options: {
   readonly rounds: number;
@@ -50,10 +50,20 @@ export async function benchDrills(options: {
       of("longestGapMs", worst),
       of("timeToLeaderMs", median),
       of("controllersActMs", median),
+      of("controllersActMs", worst),
       of("failedRequests", worst),
     ];
   });
-  const head = ["drill", "passed", "write gap ms", "worst", "new leader ms", "controllers ms", "most failed requests"];
+  const head = [
+    "drill",
+    "passed",
+    "write gap ms",
+    "worst",
+    "new leader ms",
+    "controllers ms",
+    "worst",
+    "most failed requests",
+  ];
   return [table(head, rows), ...takeoverVerdict(reports)].join("\n");
 }
 

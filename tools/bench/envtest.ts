@@ -13,6 +13,7 @@ import { freePorts } from "@triarch/test-ports";
 import { condaPrograms } from "@triarch/test-support";
 import { triarchProgram } from "../test/test-clusters.ts";
 import { median, progress, short, table } from "./figures.ts";
+import { nameWithVersion } from "./peer-programs.ts";
 
 const top = join(import.meta.dirname, "../..");
 const healthPollMs = 100;
@@ -67,8 +68,7 @@ async function peerSide(): Promise<Side | undefined> {
   const [apiserver, etcd] = folders;
   if (apiserver === undefined || etcd === undefined) return undefined;
   const programs = { apiserver: join(apiserver, "kube-apiserver"), etcd: join(etcd, "etcd") };
-  const versionOf = async (program: string) => /\d+\.\d+\.\d+/.exec(await runCommand(program, ["--version"]))?.[0];
-  const name = `kube-apiserver ${await versionOf(programs.apiserver)}, etcd ${await versionOf(programs.etcd)}`;
+  const name = `${await nameWithVersion(programs.apiserver)}, ${await nameWithVersion(programs.etcd)}`;
   return { name, ...programs, rounds: [] };
 }
 

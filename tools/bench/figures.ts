@@ -30,6 +30,11 @@ export function worst(values: readonly number[]): number {
   return Math.max(...values);
 }
 
+/** The lowest and the highest value. */
+export function range(values: readonly number[]): string {
+  return `${short(Math.min(...values))} to ${short(Math.max(...values))}`;
+}
+
 /** Three significant figures, no exponent. */
 export function short(value: number): string {
   if (!Number.isFinite(value)) return "never";

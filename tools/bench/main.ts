@@ -1,19 +1,22 @@
 // Benchmarks. Usage: npm run bench -- NAME [--rounds N] [--seconds S] [--only TEXT] [--faults SHARE] [--busy S] [--json]
+//   build-peers  builds etcd, etcdutl, etcd's benchmark and kube-apiserver with Go. The benchmarks put them on their PATH
 //   raft    consensus alone: commits/s and latency of three member processes; failover beside three real etcd members;
 //           heartbeats of whole masters under heavy reading
-//   etcd    the etcd port beside real etcd: puts, transactions, reads, ranges, watches, leases, memory, start;
+//   etcd    the etcd port beside real etcd: puts, transactions, reads, ranges, watches, leases, memory;
 //           with --only "check perf" etcdctl's own benchmark, loads m and l, a minute each
 //   api     creates, gets, lists, watches, memory and start of whole masters; creates and gets
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
-//           the PATH; and the floors that this machine sets
+//           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
 //   machine-loss  the times of that drill on three installed servers with Docker
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
 //   regression  API and store throughput beside the checkout named by --baseline DIR
-//   restore      snapshot file to serving API, beside etcd and kube-apiserver
+//   member-start   a killed member's start with 100,000 and 1,000,000 keys (--only KEYS), beside etcd
+//   large-cluster  takeover and an API server's restart with 1,000 hollow nodes (--only NODES) and ten pods on each
+//   restore      snapshot file to serving API with 100,000 and 1,000,000 objects (--only OBJECTS), beside etcd and kube-apiserver
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
 //   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
@@ -34,9 +37,12 @@ import { benchFootprint } from "./footprint.ts";
 import { benchIdle } from "./idle.ts";
 import { benchMachineLoss } from "./machine-loss.ts";
 import { benchNode } from "./node/bench-node.ts";
+import { buildPeers, putPeersOnPath } from "./peer-programs.ts";
 import { benchPeers } from "./peers/bench-peers.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
+import { benchLargeCluster } from "./recovery/large-cluster.ts";
+import { benchMemberStart } from "./recovery/member-start.ts";
 import { benchRegression } from "./regression.ts";
 import { benchBackup } from "./restore/bench-backup.ts";
 import { benchMemory } from "./restore/bench-memory.ts";
@@ -66,6 +72,9 @@ const options = {
 };
 
 const benchmarks: Readonly<Record<string, () => Promise<string>>> = {
+  "build-peers": () => buildPeers(options),
+  "member-start": () => benchMemberStart(options),
+  "large-cluster": () => benchLargeCluster(options),
   node: () => benchNode(options),
   peers: () => benchPeers(options),
   proxy: () => benchProxy(options),
@@ -92,6 +101,7 @@ if (benchmark === undefined) {
   process.stderr.write(`which benchmark? one of: ${Object.keys(benchmarks).join(", ")}\n`);
   process.exitCode = 2;
 } else {
+  putPeersOnPath();
   console.log(await benchmark());
 }
 

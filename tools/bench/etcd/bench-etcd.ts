@@ -1,10 +1,9 @@
 // Compares the store with etcd: three members each, the same client and TLS settings, and alternating rounds.
-import { PutRequest } from "@triarch/etcd-proto";
-import { utf8 } from "@triarch/base";
 import { median, progress, short, table } from "../figures.ts";
 import { closedLoop } from "../load.ts";
 import { checkPerf, checkPerfName, checkPerfTable } from "./check-perf.ts";
 import { BenchCluster, withFolder } from "./clusters.ts";
+import { fill } from "./fill.ts";
 import type { LoadConnection } from "./grpc-load.ts";
 import { loads, type Load } from "./loads.ts";
 import { watchLatencyMs } from "./watch-latency.ts";
@@ -103,34 +102,17 @@ async function measure(
 async function measureSingles(clusters: readonly BenchCluster[], rounds: number): Promise<Single[]> {
   const latency: Record<string, number> = {};
   const resident: Record<string, number> = {};
-  const start: Record<string, number> = {};
   for (const cluster of clusters) {
     latency[cluster.name] = await watchLatencyMs(cluster, rounds);
-    await fill(cluster);
+    await fill(cluster, heldKeys);
     await cluster.stop();
-    start[cluster.name] = await cluster.start();
+    await cluster.start();
     resident[cluster.name] = median(await cluster.residentBytes()) / 1024 ** 2;
-    progress(`${cluster.name}: ${heldKeys} keys, started in ${short(start[cluster.name] ?? 0)} ms`);
   }
   return [
     { what: "put to 1,000 watchers' events", unit: "ms", byCluster: latency },
-    { what: `start with ${heldKeys.toLocaleString("en-US")} keys of 1 kB`, unit: "ms", byCluster: start },
-    { what: "resident memory of a member then", unit: "MiB", byCluster: resident },
+    { what: `resident memory after a start with ${short(heldKeys)} keys of 1 kB`, unit: "MiB", byCluster: resident },
   ];
-}
-
-async function fill(cluster: BenchCluster): Promise<void> {
-  const connections = await cluster.connections(connectionCount);
-  let next = 0;
-  const value = new Uint8Array(1_000).fill(122);
-  const work = async (): Promise<void> => {
-    for (let n = next++; n < heldKeys; n = next++) {
-      const request = PutRequest.encode({ key: utf8(`held/${String(n).padStart(8, "0")}`), value });
-      await connections[n % connectionCount]?.unary("/etcdserverpb.KV/Put", request);
-    }
-  };
-  await Promise.all(Array.from({ length: 256 }, work));
-  await Promise.all(connections.map((connection) => connection.close()));
 }
 
 function rowTable(rows: readonly Row[]): string {

@@ -1,11 +1,12 @@
-// Three triarch store members and three members of Debian's etcd, configured alike: processes on loopback, mutual TLS
+// Three triarch store members and three members of the etcd on the PATH, configured alike: processes on loopback, mutual TLS
 // for peers and clients, and data on a real disk.
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { assertDefined } from "@triarch/base";
 import { StatusRequest, StatusResponse } from "@triarch/etcd-proto";
 import { hasCommand } from "@triarch/machine";
 import { createCa, issueCertificate } from "@triarch/pki";
@@ -72,20 +73,27 @@ export class BenchCluster {
     return cluster;
   }
 
-  /** @returns milliseconds until all members respond and have a leader */
-  async start(): Promise<number> {
-    const startedMs = performance.now();
-    this.#processes = this.#configs.map((config) => {
-      const [file = "", ...args] = this.#commandOf(config);
-      return spawn(file, args, { stdio: ["ignore", "ignore", this.name === "triarch" ? "inherit" : "ignore"] });
-    });
+  /** Resolves when all members respond and have a leader. */
+  async start(): Promise<void> {
+    this.#processes = this.#configs.map((config) => this.#spawn(config));
     try {
       await Promise.all(this.urls.map((url) => this.#ready(url)));
     } catch (error) {
       await this.stop();
       throw error;
     }
-    return performance.now() - startedMs;
+  }
+
+  /** Resolves when the member's process has ended. */
+  async kill(member: number): Promise<void> {
+    const child = assertDefined(this.#processes[member], "the member was started");
+    child.kill("SIGKILL");
+    await once(child, "exit");
+  }
+
+  /** Starts a killed member again, and does not wait for it. */
+  respawn(member: number): void {
+    this.#processes[member] = this.#spawn(assertDefined(this.#configs[member], "the cluster has this member"));
   }
 
   get urls(): readonly string[] {
@@ -129,6 +137,13 @@ export class BenchCluster {
     const force = setTimeout(() => this.#processes.forEach((child) => child.kill("SIGKILL")), 15_000);
     await Promise.all(ends);
     clearTimeout(force);
+  }
+
+  #spawn(config: MemberConfig): ChildProcess {
+    const [file = "", ...args] = this.#commandOf(config);
+    // An installed server has a compile cache too.
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(dirname(config.dataDir), "compiled") };
+    return spawn(file, args, { env, stdio: ["ignore", "ignore", this.name === "triarch" ? "inherit" : "ignore"] });
   }
 
   async #ready(url: string): Promise<void> {

@@ -3,11 +3,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { seededRng, systemClock } from "@triarch/base";
-import { createKubeClient, readKubeconfig, resourceRefs, type ClusterAccess } from "@triarch/client";
+import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
 import { runCommand } from "@triarch/machine";
-import { ApiFixture } from "../api/fixture.ts";
-import { Peer } from "../api/peer.ts";
-import { freeBasePort } from "../masters.ts";
+import { startApiSides } from "./api-sides.ts";
 import { compare, warmUp, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";
 import { startBareServers } from "./floors.ts";
 
@@ -29,31 +27,22 @@ interface Target {
 
 export async function apiRows(dir: string, { rounds, seconds }: ComparisonOptions): Promise<Comparison[]> {
   await using resources = new AsyncDisposableStack();
-  const fixture = resources.adopt(await ApiFixture.start(await freeBasePort([23_000, 23_100])), (own) => own.close());
-  await fixture.makeNamespace(namespace);
-  await fixture.leaveMastersAlone();
-  const peer = await Peer.start(dir, namespace);
-  if (peer === undefined) throw new Error("kube-apiserver and etcd are not on the PATH");
-  resources.defer(() => peer.close());
-  const ours = await prepare({
-    ...(await readKubeconfig(fixture.cluster.kubeconfig, () => undefined)),
-    servers: fixture.cluster.apiUrls,
-  });
-  const theirs = await prepare(peer.access);
+  const sides = await startApiSides(resources, dir, namespace);
+  const [ours, theirs] = [await prepare(sides.ours.access), await prepare(sides.peer.access)];
   const rows: Comparison[] = [];
   for (const load of cases) {
     const run = (target: Target): Promise<LoadResult> => runWrk(join(dir, "load.lua"), target, load, seconds);
     const row = await compare(
       load.name,
-      { pids: await fixture.masterPids(), run: () => run(ours) },
-      { pids: peer.pids, run: () => run(theirs) },
+      { pids: sides.ours.pids, run: () => run(ours) },
+      { pids: sides.peer.pids, run: () => run(theirs) },
       rounds,
     );
     if (load.method !== "GET") {
       rows.push(row);
       continue;
     }
-    const pki = join(fixture.cluster.dataDir, "pki");
+    const { pki } = sides;
     const files = { cert: join(pki, "m1-apiserver.crt"), key: join(pki, "m1-apiserver.key") };
     await using bare = await startBareServers("https", files);
     await warmUp(() => run({ ...ours, urls: bare.urls }));

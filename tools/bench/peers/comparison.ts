@@ -27,8 +27,8 @@ export interface Comparison {
   readonly name: string;
   readonly ours: Round;
   readonly peer: Round;
-  /** The median of the rounds' ratios. */
-  readonly ratio: number;
+  /** Of each round. */
+  readonly ratios: readonly number[];
   /** The rate of a Node server that sends a fixed response. */
   readonly floor?: number;
 }
@@ -52,7 +52,7 @@ export async function compare(name: string, ours: Side, peer: Side, rounds: numb
     perSecond: median(pairs.map((pair) => pair[side].perSecond)),
     cpuMicros: median(pairs.map((pair) => pair[side].cpuMicros)),
   });
-  return { name, ours: summary("ours"), peer: summary("peer"), ratio: median(ratios) };
+  return { name, ours: summary("ours"), peer: summary("peer"), ratios };
 }
 
 async function measure({ pids, run }: Side): Promise<Round> {

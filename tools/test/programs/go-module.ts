@@ -27,16 +27,20 @@ export async function buildModule(program: GoProgram, scratch: string, output: s
   const { module, main, replace = [], omit = [] } = program;
   const source = await withEmptyPackages(await downloadModule(module, scratch), omit, scratch);
   for (const name of ["go.mod", "go.sum"]) await writeFile(join(scratch, name), await readFile(join(source, name)));
-  const { Replace } = JSON.parse(await go(scratch, "mod", "edit", "-json")) as ModuleFile;
   // A module lacks the other folders of its repository. Their published versions are used instead.
-  for (const { Old, New } of Replace ?? [])
-    if (New.Version === undefined) await go(scratch, "mod", "edit", `-dropreplace=${Old.Path}`);
+  for (const path of await localReplacements(scratch)) await go(scratch, "mod", "edit", `-dropreplace=${path}`);
   for (const dependency of replace)
     await go(scratch, "mod", "edit", `-replace=${dependency.split("@")[0]}=${dependency}`);
   const modules = ["-mod=mod", `-modfile=${join(scratch, "go.mod")}`];
   // Inlining and debug information cost more build time than the tests would get back.
   const cheaply = ["-trimpath", "-gcflags=all=-l -dwarf=false", "-ldflags=-s -w"];
   await go(source, "build", ...modules, ...cheaply, "-o", output, `./${main}`);
+}
+
+/** The modules that the go.mod in `folder` replaces with folders. */
+export async function localReplacements(folder: string): Promise<string[]> {
+  const { Replace } = JSON.parse(await go(folder, "mod", "edit", "-json")) as ModuleFile;
+  return (Replace ?? []).filter(({ New }) => New.Version === undefined).map(({ Old }) => Old.Path);
 }
 
 /** @returns the folder to build in */
@@ -52,6 +56,6 @@ async function withEmptyPackages(source: string, folders: readonly string[], scr
   return copy;
 }
 
-function go(cwd: string, ...args: readonly string[]): Promise<string> {
+export function go(cwd: string, ...args: readonly string[]): Promise<string> {
   return runCommand("go", args, { cwd, env: { CGO_ENABLED: "0", GOWORK: "off" }, timeoutMs });
 }
