@@ -21,6 +21,12 @@ const statusOf = (request: Promise<unknown>): Promise<number> =>
     (error: unknown) => (error instanceof HttpFailure ? error.statusCode : Promise.reject(error as Error)),
   );
 
+/** When it sees a Node deleted, the API server closes that host's connections once, including one that is new. */
+const despiteOneCut = (request: () => Promise<number>): Promise<number> =>
+  request().catch((error: NodeJS.ErrnoException) =>
+    error.code === "ECONNRESET" || error.code === "EPIPE" ? request() : Promise.reject(error),
+  );
+
 t.test("a server with a worker", { timeout, skip }, async (t) => {
   const server = await TestHost.create({ name: "s1", address: "127.0.69.1" });
   const agent = await TestHost.create({ name: "a1", address: "127.0.69.2" });
@@ -51,6 +57,11 @@ t.test("a server with a worker", { timeout, skip }, async (t) => {
       try: (action: string, given?: string) => statusOf(call(action, given)),
       register,
       reads: async () => [await api(1, "services"), await api(2, "services")],
+      afterRemoval: async () => [
+        await despiteOneCut(register),
+        await despiteOneCut(() => api(1, "services")),
+        await despiteOneCut(() => api(2, "services")),
+      ],
       certify: async (given?: string) => {
         await call("join", given);
         ({ certificates } = await call<SignResponse>("sign"));
@@ -78,7 +89,7 @@ t.test("a server with a worker", { timeout, skip }, async (t) => {
       if (confirms) t.equal(await first.try("finish"), 200);
       t.strictSame(await first.reads(), [200, 200]);
       await server.kubectl("delete", "node", name);
-      t.strictSame([await first.register(), ...(await first.reads())], [401, 401, 401], "neither certificate works");
+      t.strictSame(await first.afterRemoval(), [401, 401, 401], "neither certificate works");
       t.strictSame([await first.try("finish"), await first.try("sign"), await first.try("join")], [200, 401, 401]);
 
       const second = host(name, address, "another secret".padEnd(32, "s"));
@@ -92,7 +103,8 @@ t.test("a server with a worker", { timeout, skip }, async (t) => {
     const [tainted, plain] = [host("tainted", "127.0.69.12"), host("plain", "127.0.69.13")];
     for (const each of [tainted, plain]) await each.certify().then(() => each.register());
     await server.kubectl("taint", "node", "tainted", "quarantine=yes:NoExecute");
-    for (const each of [tainted, plain]) t.strictSame([await each.try("abort"), await each.register()], [200, 401]);
+    for (const each of [tainted, plain])
+      t.strictSame([await each.try("abort"), ...(await each.afterRemoval())], [200, 401, 401, 401]);
     t.match(await server.kubectl("get", "node", "tainted", "-o", "json"), "quarantine");
     await t.rejects(server.kubectl("get", "node", "plain"), /NotFound/);
   });
