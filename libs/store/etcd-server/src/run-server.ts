@@ -106,8 +106,9 @@ export function runServer(
     close,
   });
   const scratchDir = memberDataDir(options.dataDir).backupScratch;
+  const appliedTerm = (): number => local.machine.position.term;
   const extension = options.startExtension?.(
-    memberAccessOf(platform, { ...shared, clusterId, scratchDir, maintenance, server }),
+    memberAccessOf(platform, { ...shared, clusterId, scratchDir, maintenance, server, appliedTerm }),
   );
   local.peerCalls.serve("status", () => server.status());
   const { index, term, revision } = local.machine.position;

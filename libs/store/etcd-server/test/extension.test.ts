@@ -1,8 +1,11 @@
+import { join } from "node:path";
 import t from "tap";
 import { assertDefined, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-ports";
 import { startStoreMember, type MemberAccess } from "../src/index.ts";
+import { until } from "./local-cluster.ts";
 
 t.test("an extension writes through its member, and can still read while it closes", async (t) => {
   const started: MemberAccess[] = [];
@@ -28,4 +31,40 @@ t.test("an extension writes through its member, and can still read while it clos
   t.equal(await member.write(new Map([["k", utf8("second")]]), absent), false);
   await store.close();
   t.same(readAtClose, ["first"]);
+});
+
+t.test("an extension learns that it leads only when it can read the last leader's writes", async (t) => {
+  const seen: { member: string; leader: string | undefined; hasWrite: boolean }[] = [];
+  const startExtension = (access: MemberAccess) => {
+    const { member } = access;
+    const record = () => void seen.push({ member, leader: access.leader(), hasWrite: access.read("k") !== undefined });
+    const unsubscribe = access.onLeaderChange(record);
+    return { close: async () => unsubscribe() };
+  };
+  const root = t.testdir({});
+  const ports = await freePorts(3);
+  const initialMembers = ports.map((port, i) => ({ name: `m${i}`, peerUrls: [`http://127.0.0.1:${port}`] }));
+  const shared = { clusterToken: "test", initialMembers, logger: silentLogger, startExtension };
+  const stores = await Promise.all(
+    ports.map((port, i) =>
+      startStoreMember(systemPlatform, {
+        ...shared,
+        name: `m${i}`,
+        dataDir: join(root, `m${i}`),
+        listenPeer: { host: "127.0.0.1", port },
+        onFatal: (error) => t.error(error),
+      }),
+    ),
+  );
+  await stores[0]!.server.put({ key: utf8("k"), value: utf8("v") });
+  const old = stores.findIndex(({ server, memberId }) => server.leaderId() === memberId);
+  seen.length = 0;
+  await stores[old]!.close();
+  const leading = () => seen.find(({ member, leader }) => member !== `m${old}` && leader === member);
+  await until(async () => leading() !== undefined);
+  await Promise.all(stores.map((store) => store.close()));
+  const first = leading()!;
+  t.equal(first.hasWrite, true);
+  const atElection = seen.slice(0, seen.indexOf(first)).findLast(({ member }) => member === first.member);
+  t.strictSame([atElection?.member, atElection?.leader], [first.member, undefined], "no leader until it has caught up");
 });

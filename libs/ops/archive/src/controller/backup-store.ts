@@ -13,7 +13,7 @@ export interface BackupStore {
   readonly scratchDir: string;
   revision(): number;
   liveBytes(): number;
-  /** The name of the leading member. */
+  /** The name of the leading member, once this member has applied everything that earlier leaders committed. */
   leader(): string | undefined;
   voters(): readonly string[];
   /** @returns a function that unsubscribes */

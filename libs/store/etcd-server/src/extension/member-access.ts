@@ -17,21 +17,26 @@ export interface MemberParts {
   readonly consensus: Consensus;
   readonly maintenance: Maintenance;
   readonly server: EtcdServer;
+  /** The term of the last entry that this member has applied. */
+  readonly appliedTerm: () => number;
 }
 
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 export function memberAccessOf(platform: Platform, parts: MemberParts): MemberAccess {
-  const { name, clusterId, scratchDir, state, consensus, maintenance, server } = parts;
+  const { name, clusterId, scratchDir, state, consensus, maintenance, server, appliedTerm } = parts;
   return {
     member: name,
     storeId: clusterId.toString(16),
     scratchDir,
     revision: () => state.mvcc.revision,
     liveBytes: () => maintenance.liveBytes(),
-    leader: () => (consensus.isLeader ? name : state.membership.get(consensus.leader)?.name),
+    leader: () => {
+      if (appliedTerm() < consensus.term) return undefined;
+      return consensus.isLeader ? name : state.membership.get(consensus.leader)?.name;
+    },
     voters: () => state.membership.list().flatMap((member) => (member.isLearner ? [] : [member.name])),
-    onLeaderChange: (handler) => consensus.onLeaderChange(handler),
+    onLeaderChange: (handler) => followLeader(parts, handler),
     read: (key) => state.mvcc.range({ key: utf8(key), rangeEnd: emptyBytes }).kvs[0],
     write: async (values, unchanged) => {
       const compare = [...unchanged].map(([key, modRevision]) => ({
@@ -55,6 +60,22 @@ export function memberAccessOf(platform: Platform, parts: MemberParts): MemberAc
       ),
     leaseTtlSeconds: (id) => state.lessor.grantedSeconds(id),
     snapshot: () => verifiableSnapshot(platform, parts),
+  };
+}
+
+/** Calls the handler when Raft's leader changes, and again when this member has caught up with the new one. */
+function followLeader({ consensus, server }: MemberParts, handler: () => void): () => void {
+  let isSubscribed = true;
+  const notify = (): void => {
+    if (isSubscribed) handler();
+  };
+  const unsubscribe = consensus.onLeaderChange(({ leader }) => {
+    notify();
+    if (leader !== 0n) void server.readBarrier().then(notify, notify);
+  });
+  return () => {
+    isSubscribed = false;
+    unsubscribe();
   };
 }
 
