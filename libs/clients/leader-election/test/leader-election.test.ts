@@ -1,68 +1,9 @@
-import { EventEmitter, on, once } from "node:events";
-import { setTimeout as delay } from "node:timers/promises";
-import t, { type Test } from "tap";
-import { seededRng, systemClock } from "@triarch/base";
+import t from "tap";
+import { seededRng } from "@triarch/base";
 import type { Lease } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, TransportError, type KubeClient } from "@triarch/client";
-import { runLeaderElection, type Fencing } from "@triarch/leader-election";
-
-/** One Lease with optimistic concurrency, as an API server keeps it. */
-function leaseStore() {
-  let lease: Lease | undefined;
-  let version = 0;
-  let reads = 0;
-  const changes = new EventEmitter();
-  const cut = new Set<string>();
-  /** The candidates whose requests never settle, as with a client that retries forever. */
-  const unresponsive = new Set<string>();
-  /** The candidates whose updates never settle, while their reads do. */
-  const losingWrites = new Set<string>();
-  const clientOf = (identity: string): KubeClient => {
-    const check = async (): Promise<void> => {
-      if (unresponsive.has(identity)) await new Promise(() => undefined);
-      if (cut.has(identity)) throw new TransportError("cut off", true);
-    };
-    const keep = (object: Lease): Lease => {
-      version += 1;
-      lease = { ...object, metadata: { ...object.metadata, resourceVersion: String(version) } };
-      changes.emit("change");
-      return lease;
-    };
-    return {
-      async *watch(_: unknown, { signal }: { signal: AbortSignal }) {
-        const events = on(changes, "change", { signal });
-        while ((await events.next()).done !== true) yield { type: "MODIFIED", object: lease };
-      },
-      get: async () => {
-        reads += 1;
-        await check();
-        if (lease === undefined) throw new ApiError(404, { message: "no lease" });
-        return lease;
-      },
-      create: async (_: unknown, object: Lease) => {
-        await check();
-        if (lease !== undefined) throw new ApiError(409, { message: "exists" });
-        return keep(object);
-      },
-      update: async (_: unknown, object: Lease) => {
-        if (losingWrites.has(identity)) await new Promise(() => undefined);
-        await check();
-        if (object.metadata?.resourceVersion !== lease?.metadata?.resourceVersion)
-          throw new ApiError(409, { message: "stale" });
-        return keep(object);
-      },
-    } as unknown as KubeClient;
-  };
-  return {
-    clientOf,
-    cut,
-    unresponsive,
-    losingWrites,
-    reads: () => reads,
-    holder: () => lease?.spec?.holderIdentity,
-    transitions: () => lease?.spec?.leaseTransitions,
-  };
-}
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { runLeaderElection } from "@triarch/leader-election";
+import { leaseStore } from "./lease-store.ts";
 
 function candidate(
   store: ReturnType<typeof leaseStore>,
@@ -78,7 +19,7 @@ function candidate(
       client: store.clientOf(identity),
       name: "test",
       identity,
-      clock: systemClock,
+      clock: store.time.clock,
       rng: seededRng(seed),
       leaseDurationMs: 1_000 * timeScale,
       renewDeadlineMs: 700 * timeScale,
@@ -91,6 +32,7 @@ function candidate(
       },
     },
     stop.signal,
+    store.time,
   );
   return { stop, started: started.promise, ended };
 }
@@ -172,13 +114,15 @@ t.test("a candidate whose win is reported after another has taken the lease does
 
 t.test("a standby takes a released Lease without polling", async (t) => {
   const store = leaseStore();
-  const hours = 1_000_000;
-  const first = candidate(store, "master-1_uuid", new Set(), 1, hours);
+  const first = candidate(store, "master-1_uuid", new Set(), 1);
   await first.started;
-  const second = candidate(store, "master-2_uuid", new Set(), 2, hours);
+  const second = candidate(store, "master-2_uuid", new Set(), 2);
   t.teardown(() => [first, second].forEach(({ stop }) => stop.abort()));
+  await store.time.sleep(5);
+  const releasedAtMs = store.time.clock.monotonicMs();
   first.stop.abort();
   await second.started;
+  t.equal(store.time.clock.monotonicMs(), releasedAtMs);
   t.equal(store.holder(), "master-2_uuid");
 });
 
@@ -196,7 +140,7 @@ t.test("a leader survives one stuck renewal, and reads only while that is overdu
     update: async (ref, object, options) => {
       requests.push("update");
       const updates = requests.filter((verb) => verb === "update").length;
-      if (updates === 1) await delay(60_000, undefined, { signal: options?.signal });
+      if (updates === 1) await store.time.sleep(60_000, { signal: options?.signal });
       if (updates === 3) renewed.resolve("renewed");
       return direct.update(ref, object);
     },
@@ -218,188 +162,17 @@ t.test("a leader that finds another holder steps down at its next renewal", asyn
   t.equal(store.holder(), "other");
 });
 
-/** A candidate with Kubernetes' timings, on the server of its own name. Without `health` it is of an earlier release. */
-function fencedCandidate(
-  store: ReturnType<typeof leaseStore>,
-  identity: string,
-  health?: EventEmitter,
-  servers = ["a", "b"],
-) {
-  const [client, stop, started] = [store.clientOf(identity), new AbortController(), Promise.withResolvers<void>()];
-  const lost = new Set<string>();
-  const state = { isLeading: false, token: "", isSuccessor: false, holders: [] as string[] };
-  health?.on("lost", (server: string) => lost.add(server));
-  health?.on("back", (server: string) => lost.delete(server));
-  const fencing: Fencing | undefined = health && {
-    server: identity,
-    client,
-    onToken: (token) => (state.token = token),
-    masters: () => servers.map((url) => ({ url, healthy: !lost.has(url) })),
-    onMasterEvent: (handler) => {
-      health.on("lost", (url: string) => handler({ kind: "unhealthy", url }));
-      health.on("back", (url: string) => handler({ kind: "healthy", url }));
-    },
-  };
-  const lead = async (signal: AbortSignal): Promise<void> => {
-    state.isLeading = true;
-    started.resolve();
-    await once(signal, "abort");
-  };
-  const options = { client, name: "test", identity, clock: systemClock, rng: seededRng(1), fencing, lead };
-  const onSuccessor = (isSuccessor: boolean) => void (state.isSuccessor = isSuccessor);
-  const onNewLeader = (holder: string) => void state.holders.push(holder);
-  const ended = runLeaderElection({ ...options, onSuccessor, onNewLeader }, stop.signal);
-  const close = (): Promise<unknown> => {
-    stop.abort();
-    return ended;
-  };
-  return { state, started: started.promise, ended, close };
-}
-
-async function afterServerLoss(t: Test, holder: { readonly isFenced: boolean; readonly isAlive: boolean }) {
-  const [store, health] = [leaseStore(), new EventEmitter()];
-  const a = fencedCandidate(store, "a", holder.isFenced ? health : undefined);
-  await a.started;
-  const b = fencedCandidate(store, "b", health);
-  t.teardown(() => Promise.all([a.close(), b.close()]));
-  await delay(50);
-  if (!holder.isAlive) store.cut.add("a");
-  health.emit("lost", "a");
-  return { store, a, b };
-}
-
-t.test("a standby takes over from a fenced holder whose server is lost, before the Lease expires", async (t) => {
-  const { store, a, b } = await afterServerLoss(t, { isFenced: true, isAlive: false });
-  t.equal(await Promise.race([b.started.then(() => "took over"), a.ended]), "took over");
-  t.match(b.state.token, /^kube-system\/test\/.*\/b$/);
-  store.cut.clear();
-  t.equal(await a.ended, "lost");
-});
-
-t.test("a replaced holder whose renewal is lost learns of its successor from a read", async (t) => {
-  const [store, health] = [leaseStore(), new EventEmitter()];
-  const a = fencedCandidate(store, "a", health);
-  await a.started;
-  const b = fencedCandidate(store, "b", health);
-  t.teardown(() => Promise.all([a.close(), b.close()]));
-  store.losingWrites.add("a");
-  health.emit("lost", "a");
-  t.equal(await a.ended, "lost");
-  t.strictSame(a.state.holders, ["a", "b"]);
-});
-
-t.test("it does not displace a holder that still renews, or one that is not fenced", async (t) => {
-  const renewing = await afterServerLoss(t, { isFenced: true, isAlive: true });
-  const unfenced = await afterServerLoss(t, { isFenced: false, isAlive: false });
-  await delay(3_000);
-  t.strictSame([renewing.store.holder(), unfenced.store.holder()], ["a", "a"]);
-});
-
-t.test("a holder keeps the Lease when a standby learns later that its server is back", async (t) => {
-  const holderAfterReturn = async (lostToHolder: string[]) => {
-    const [store, servers] = [leaseStore(), ["a", "b", "c"]];
-    const [ofHolder, ofStandby] = [new EventEmitter(), new EventEmitter()];
-    const a = fencedCandidate(store, "a", ofHolder, servers);
-    await a.started;
-    const b = fencedCandidate(store, "b", ofStandby, servers);
-    t.teardown(() => Promise.all([a.close(), b.close()]));
-    while (!b.state.isSuccessor) await delay(10);
-    for (const server of lostToHolder) ofHolder.emit("lost", server);
-    ofStandby.emit("lost", "a");
-    for (const server of lostToHolder) ofHolder.emit("back", server);
-    // The longest back-off between the standby's probes.
-    await delay(3_000);
-    return store.holder();
-  };
-  t.strictSame(await Promise.all([holderAfterReturn(["a"]), holderAfterReturn(["b", "c", "a"])]), ["a", "a"]);
-});
-
-/** "b" leads. The standby of "a" starts first, and so is the first to see every change. */
-async function threeCandidates(t: Test, onlyOf = ["a", "c"]) {
-  const [store, health, servers] = [leaseStore(), new EventEmitter(), ["c", "a", "b"]];
-  const b = fencedCandidate(store, "b", health, servers);
-  await b.started;
-  const standbys = onlyOf.map((name) => fencedCandidate(store, name, health, servers));
-  t.teardown(() => Promise.all([b, ...standbys].map(({ close }) => close())));
-  await delay(50);
-  const nextHolder = () => Promise.race(standbys.map(({ started }) => started)).then(store.holder);
-  return { store, health, b, standbys, nextHolder };
-}
-
-t.test("the standby of the next server is the successor, and takes over first", async (t) => {
-  const released = await threeCandidates(t);
-  t.strictSame(
-    released.standbys.map(({ state }) => state.isSuccessor),
-    [false, true],
-  );
-  await released.b.close();
-  t.equal(await released.nextHolder(), "c");
-
-  const lost = await threeCandidates(t);
-  lost.store.cut.add("b");
-  lost.health.emit("lost", "b");
-  t.equal(await lost.nextHolder(), "c");
-});
-
-t.test("another standby takes over when the successor does not", async (t) => {
-  const released = await threeCandidates(t, ["a"]);
-  await released.b.close();
-  t.equal(await released.nextHolder(), "a");
-
-  const lost = await threeCandidates(t, ["a"]);
-  lost.store.cut.add("b");
-  lost.health.emit("lost", "b");
-  t.equal(await lost.nextHolder(), "a");
-});
-
-t.test("the time without a quorum does not count against a holder", async (t) => {
-  const { store, health, standbys } = await threeCandidates(t, ["c"]);
-  store.cut.add("b").add("c");
-  health.emit("lost", "b");
-  await delay(1_500);
-  const reads = store.reads();
-  store.cut.delete("c");
-  await standbys[0]?.started;
-  t.ok(store.reads() > reads + 1, "the first read that succeeds only starts the wait");
-});
-
-t.test("while most servers look lost, a standby waits longer for the holder", async (t) => {
-  const { store, health, nextHolder } = await threeCandidates(t, ["c"]);
-  store.cut.add("b");
-  const lostAtMs = systemClock.monotonicMs();
-  for (const server of ["a", "b"]) health.emit("lost", server);
-  t.equal(await nextHolder(), "c");
-  t.ok(systemClock.monotonicMs() - lostAtMs >= 2_000, "not before the longer wait is over");
-});
-
 t.test("a standby does not read the Lease while its watch shows renewals", async (t) => {
   const store = leaseStore();
-  const timings = { leaseDurationMs: 60_000, renewDeadlineMs: 30_000 };
-  const stop = new AbortController();
-  let nowMs = 0;
   const holder = store.clientOf("holder");
   let lease = await holder.create<Lease>(resourceRefs.leases, { spec: { holderIdentity: "holder" } });
-  const ended = runLeaderElection(
-    {
-      ...timings,
-      client: store.clientOf("standby"),
-      name: "test",
-      identity: "standby",
-      clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
-      rng: seededRng(1),
-      retryPeriodMs: 5,
-      lead: async () => stop.abort(),
-    },
-    stop.signal,
-  );
+  const standby = candidate(store, "standby", new Set(), 1);
+  t.teardown(() => standby.stop.abort());
   for (let renewal = 0; renewal < 20; renewal++) {
-    await delay(5);
-    nowMs += 5;
+    await store.time.sleep(20);
     lease = await holder.update<Lease>(resourceRefs.leases, lease);
   }
   t.equal(store.reads(), 1);
-  await delay(5);
-  nowMs += timings.leaseDurationMs;
-  t.equal(await ended, "stopped");
+  await standby.started;
   t.equal(store.transitions(), 1, "it takes over once the renewals stop");
 });

@@ -1,0 +1,164 @@
+// Early takeover from a fenced holder whose server is lost.
+import { EventEmitter, once } from "node:events";
+import t, { type Test } from "tap";
+import { seededRng } from "@triarch/base";
+import { runLeaderElection, type Fencing } from "@triarch/leader-election";
+import { leaseStore } from "./lease-store.ts";
+
+/** A candidate with Kubernetes' timings, on the server of its own name. Without `health` it is of an earlier release. */
+function fencedCandidate(
+  store: ReturnType<typeof leaseStore>,
+  identity: string,
+  health?: EventEmitter,
+  servers = ["a", "b"],
+) {
+  const [client, stop, started] = [store.clientOf(identity), new AbortController(), Promise.withResolvers<void>()];
+  const lost = new Set<string>();
+  const state = { isLeading: false, token: "", isSuccessor: false, holders: [] as string[] };
+  health?.on("lost", (server: string) => lost.add(server));
+  health?.on("back", (server: string) => lost.delete(server));
+  const fencing: Fencing | undefined = health && {
+    server: identity,
+    client,
+    onToken: (token) => (state.token = token),
+    masters: () => servers.map((url) => ({ url, healthy: !lost.has(url) })),
+    onMasterEvent: (handler) => {
+      health.on("lost", (url: string) => handler({ kind: "unhealthy", url }));
+      health.on("back", (url: string) => handler({ kind: "healthy", url }));
+    },
+  };
+  const lead = async (signal: AbortSignal): Promise<void> => {
+    state.isLeading = true;
+    started.resolve();
+    await once(signal, "abort");
+  };
+  const options = { client, name: "test", identity, clock: store.time.clock, rng: seededRng(1), fencing, lead };
+  const onSuccessor = (isSuccessor: boolean) => void (state.isSuccessor = isSuccessor);
+  const onNewLeader = (holder: string) => void state.holders.push(holder);
+  const ended = runLeaderElection({ ...options, onSuccessor, onNewLeader }, stop.signal, store.time);
+  const close = (): Promise<unknown> => {
+    stop.abort();
+    return ended;
+  };
+  return { state, started: started.promise, ended, close };
+}
+
+async function afterServerLoss(t: Test, holder: { readonly isFenced: boolean; readonly isAlive: boolean }) {
+  const [store, health] = [leaseStore(), new EventEmitter()];
+  const a = fencedCandidate(store, "a", holder.isFenced ? health : undefined);
+  await a.started;
+  const b = fencedCandidate(store, "b", health);
+  t.teardown(() => Promise.all([a.close(), b.close()]));
+  await store.time.sleep(50);
+  if (!holder.isAlive) store.cut.add("a");
+  health.emit("lost", "a");
+  return { store, a, b };
+}
+
+t.test("a standby takes over from a fenced holder whose server is lost, before the Lease expires", async (t) => {
+  const { store, a, b } = await afterServerLoss(t, { isFenced: true, isAlive: false });
+  t.equal(await Promise.race([b.started.then(() => "took over"), a.ended]), "took over");
+  t.match(b.state.token, /^kube-system\/test\/.*\/b$/);
+  store.cut.clear();
+  t.equal(await a.ended, "lost");
+});
+
+t.test("a replaced holder whose renewal is lost learns of its successor from a read", async (t) => {
+  const [store, health] = [leaseStore(), new EventEmitter()];
+  const a = fencedCandidate(store, "a", health);
+  await a.started;
+  const b = fencedCandidate(store, "b", health);
+  t.teardown(() => Promise.all([a.close(), b.close()]));
+  store.losingWrites.add("a");
+  health.emit("lost", "a");
+  t.equal(await a.ended, "lost");
+  t.strictSame(a.state.holders, ["a", "b"]);
+});
+
+t.test("it does not displace a holder that still renews, or one that is not fenced", async (t) => {
+  const holderLater = async (holder: { isFenced: boolean; isAlive: boolean }) => {
+    const { store } = await afterServerLoss(t, holder);
+    await store.time.sleep(3_000);
+    return store.holder();
+  };
+  const renewing = holderLater({ isFenced: true, isAlive: true });
+  const unfenced = holderLater({ isFenced: false, isAlive: false });
+  t.strictSame(await Promise.all([renewing, unfenced]), ["a", "a"]);
+});
+
+t.test("a holder keeps the Lease when a standby learns later that its server is back", async (t) => {
+  const holderAfterReturn = async (lostToHolder: string[]) => {
+    const [store, servers] = [leaseStore(), ["a", "b", "c"]];
+    const [ofHolder, ofStandby] = [new EventEmitter(), new EventEmitter()];
+    const a = fencedCandidate(store, "a", ofHolder, servers);
+    await a.started;
+    const b = fencedCandidate(store, "b", ofStandby, servers);
+    t.teardown(() => Promise.all([a.close(), b.close()]));
+    while (!b.state.isSuccessor) await store.time.sleep(10);
+    for (const server of lostToHolder) ofHolder.emit("lost", server);
+    ofStandby.emit("lost", "a");
+    for (const server of lostToHolder) ofHolder.emit("back", server);
+    // The longest back-off between the standby's probes.
+    await store.time.sleep(3_000);
+    return store.holder();
+  };
+  t.strictSame(await Promise.all([holderAfterReturn(["a"]), holderAfterReturn(["b", "c", "a"])]), ["a", "a"]);
+});
+
+/** "b" leads. The standby of "a" starts first, and so is the first to see every change. */
+async function threeCandidates(t: Test, onlyOf = ["a", "c"]) {
+  const [store, health, servers] = [leaseStore(), new EventEmitter(), ["c", "a", "b"]];
+  const b = fencedCandidate(store, "b", health, servers);
+  await b.started;
+  const standbys = onlyOf.map((name) => fencedCandidate(store, name, health, servers));
+  t.teardown(() => Promise.all([b, ...standbys].map(({ close }) => close())));
+  await store.time.sleep(50);
+  const nextHolder = () => Promise.race(standbys.map(({ started }) => started)).then(store.holder);
+  return { store, health, b, standbys, nextHolder };
+}
+
+t.test("the standby of the next server is the successor, and takes over first", async (t) => {
+  const released = await threeCandidates(t);
+  t.strictSame(
+    released.standbys.map(({ state }) => state.isSuccessor),
+    [false, true],
+  );
+  await released.b.close();
+  t.equal(await released.nextHolder(), "c");
+
+  const lost = await threeCandidates(t);
+  lost.store.cut.add("b");
+  lost.health.emit("lost", "b");
+  t.equal(await lost.nextHolder(), "c");
+});
+
+t.test("another standby takes over when the successor does not", async (t) => {
+  const released = await threeCandidates(t, ["a"]);
+  await released.b.close();
+  t.equal(await released.nextHolder(), "a");
+
+  const lost = await threeCandidates(t, ["a"]);
+  lost.store.cut.add("b");
+  lost.health.emit("lost", "b");
+  t.equal(await lost.nextHolder(), "a");
+});
+
+t.test("the time without a quorum does not count against a holder", async (t) => {
+  const { store, health, standbys } = await threeCandidates(t, ["c"]);
+  store.cut.add("b").add("c");
+  health.emit("lost", "b");
+  await store.time.sleep(1_500);
+  const reads = store.reads();
+  store.cut.delete("c");
+  await standbys[0]?.started;
+  t.ok(store.reads() > reads + 1, "the first read that succeeds only starts the wait");
+});
+
+t.test("while most servers look lost, a standby waits longer for the holder", async (t) => {
+  const { store, health, nextHolder } = await threeCandidates(t, ["c"]);
+  store.cut.add("b");
+  const lostAtMs = store.time.clock.monotonicMs();
+  for (const server of ["a", "b"]) health.emit("lost", server);
+  t.equal(await nextHolder(), "c");
+  t.ok(store.time.clock.monotonicMs() - lostAtMs >= 2_000, "not before the longer wait is over");
+});
