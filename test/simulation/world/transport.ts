@@ -106,6 +106,7 @@ export class SimTransport implements PeerTransport {
       const link = this.#link(id);
       if (!link.isOpen) {
         this.handlers.onUnreachable(id);
+        this.handlers.onUnsent([...control, ...bulk]);
         continue;
       }
       if (control.length > 0) link.carry("control", encodeMessages(control, proposalTerm));

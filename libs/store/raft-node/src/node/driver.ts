@@ -157,6 +157,7 @@ export class Driver implements RaftNode {
       },
       onStateWanted: (peer) => this.#readyWork.stateFor(peer, this.#term),
       onUnreachable: (peer) => this.#step(() => this.#raw.reportUnreachable(peer)),
+      onUnsent: (messages) => this.#proposals.unsent(messages),
       onSnapshotSent: (peer, ok) => this.#snapshotSent(peer, ok),
       onPeerLost: (peer) => {
         if (this.#state === "running") this.#election.peerLost(peer);

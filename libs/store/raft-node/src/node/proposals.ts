@@ -61,6 +61,13 @@ export class Proposals {
     logger.debug({ peer: message.from.toString(16), outcome, entries: message.entries.length }, "proposals dropped");
   }
 
+  /** Rejects the proposals that could not be sent to the leader, so that their proposer need not wait for a timeout. */
+  unsent(messages: readonly Message[]): void {
+    const entries = messages.flatMap((message) => (message.type === "MsgProp" ? message.entries : []));
+    const payloads = entries.filter((entry) => entry.type === "normal").map((entry) => entry.data);
+    this.#reject(payloads, "unreachable");
+  }
+
   #reject(payloads: readonly Uint8Array[], reason: string): void {
     if (payloads.length > 0) this.#options.onRejected?.(payloads, reason);
   }

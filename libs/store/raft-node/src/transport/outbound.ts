@@ -71,8 +71,9 @@ export class OutboundConnection {
     return this.#state.kind === "dialing" ? "connecting" : "backoff";
   }
 
+  /** False from the moment of a reset, although the state changes only with the socket's "close" event. */
   get isOpen(): boolean {
-    return this.#state.kind === "open";
+    return this.#state.kind === "open" && !this.#state.socket.destroyed;
   }
 
   get hasOldCertificate(): boolean {

@@ -28,6 +28,8 @@ export interface TransportHandlers {
   readonly onStateWanted: (peer: MemberId) => { readonly message: Message; readonly state: OutgoingSnapshot };
   /** A message to `peer` is known to be lost. */
   readonly onUnreachable: (peer: MemberId) => void;
+  /** No byte of these messages has left this process, and none will. */
+  readonly onUnsent: (messages: readonly Message[]) => void;
   readonly onSnapshotSent: (peer: MemberId, ok: boolean) => void;
   /** An established connection to or from `peer` closed, or nothing is listening at its address. */
   readonly onPeerLost: (peer: MemberId) => void;
@@ -169,12 +171,10 @@ export class Transport {
     }
     for (const [id, { control, bulk }] of batches) {
       const peer = this.#peer(id);
-      if (
-        !sendBatch(peer.control.current, control, proposalTerm) ||
-        !sendBatch(peer.bulk.current, bulk, proposalTerm)
-      ) {
-        this.#handlers.onUnreachable(id);
-      }
+      const isControlSent = sendBatch(peer.control.current, control, proposalTerm);
+      if (isControlSent && sendBatch(peer.bulk.current, bulk, proposalTerm)) continue;
+      this.#handlers.onUnreachable(id);
+      this.#handlers.onUnsent(isControlSent ? bulk : [...control, ...bulk]);
     }
   }
 
