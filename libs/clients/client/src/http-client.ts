@@ -10,7 +10,7 @@ import { isHealthy, type Master } from "./balancer.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { HttpResponse } from "./exchange.ts";
 import { HealthMonitor } from "./health-monitor.ts";
-import { backoffMs, RetryBudget } from "./retry-policy.ts";
+import { backoffMs, hasTimeToRetry, RetryBudget } from "./retry-policy.ts";
 import { Transport, type Lane, type OutgoingRequest } from "./transport.ts";
 import { TransportError } from "./types.ts";
 
@@ -187,6 +187,8 @@ export class HttpClient {
     const { balancer } = this.#monitor;
     const master = balancer.pick(call.tried);
     if (master === undefined || call.lastFailure === undefined) return master;
+    const remainingMs = call.deadlineMs - this.#options.clock.monotonicMs();
+    if (!hasTimeToRetry({ remainingMs, timeoutMs: this.#timeoutMs })) return undefined;
     if (!isHealthy(master) && balancer.masters.some(isHealthy)) return undefined;
     if (this.#budget.trySpend()) return master;
     this.#options.observer?.retryThrottled();

@@ -7,6 +7,13 @@ const backoffMaxMs = 500;
 const tokensMax = 200;
 const tokensPerMs = 10 / 1_000;
 const tokensPerSuccess = 0.2;
+/** No retry starts this close to the deadline, or within the last tenth of a timeout below one second. */
+const retryMarginMs = 100;
+
+/** A retry that the deadline cuts off would replace a known rejection, and its cause, with an unknown outcome. */
+export function hasTimeToRetry(time: { readonly remainingMs: number; readonly timeoutMs: number }): boolean {
+  return time.remainingMs >= Math.min(retryMarginMs, time.timeoutMs / 10);
+}
 
 /** The wait after every master has failed `round` + 1 times. It is never shorter than the server's Retry-After. */
 export function backoffMs(round: number, retryAfterMs: number, rng: Rng): number {

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import t, { type Test } from "tap";
-import { seededRng, systemClock } from "@triarch/base";
+import { seededRng, systemClock, type Clock } from "@triarch/base";
 import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
 import { backoffMs, RetryBudget } from "../src/retry-policy.ts";
-import { fakeMaster, json, until, type FakeMaster } from "./support.ts";
+import { fakeMaster, json, skippingClock, until, type FakeMaster } from "./support.ts";
 
 const { pods, leases } = resourceRefs;
 const key = { namespace: "default", name: "a" };
@@ -15,7 +15,7 @@ const serve: FakeMaster["handle"] = (request, response) => {
 };
 
 /** The client knows only `first` until `addSecond`, so a test knows where its work runs. */
-async function cluster(t: Test, options: { requestTimeoutMs?: number } = {}) {
+async function cluster(t: Test, options: { requestTimeoutMs?: number; clock?: Clock } = {}) {
   const [first, second] = await Promise.all([fakeMaster(serve), fakeMaster(serve)]);
   const access = { servers: [first.url], insecureSkipTlsVerify: false };
   const client = createKubeClient({ access, clock: systemClock, rng: seededRng(1), userAgent: "test", ...options });
@@ -99,6 +99,20 @@ t.test("the deadline ends queued requests and watches that get no headers", asyn
     errors.filter((error) => !error.includes("no response in 0.2 s")),
     [],
   );
+});
+
+t.test("a rejected write is not sent again just before its deadline, so its outcome stays known", async (t) => {
+  const clock = skippingClock();
+  const { client, first } = await cluster(t, { clock, requestTimeoutMs: 60_000 });
+  first.handle = (_request, response) => {
+    first.handle = () => undefined;
+    clock.skip(deadlineMs - clock.monotonicMs() - 80);
+    json(response, 503, { message: "draining" }, { "retry-after": "0" });
+  };
+  const created = client.create(pods, pod);
+  const deadlineMs = clock.monotonicMs() + 60_000;
+  await t.rejects(created, { notSent: true, message: /no response in 60 s; .*draining/ });
+  t.equal(first.seen.length, 1);
 });
 
 t.test("a patch or delete is repeated only with a precondition", async (t) => {

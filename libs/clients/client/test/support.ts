@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import { systemClock, type Clock } from "@triarch/base";
 
 /** A master made of one plain HTTP server whose behaviour the test sets. */
 export interface FakeMaster {
@@ -56,6 +57,18 @@ export function json(
   headers: Record<string, string> = {},
 ): void {
   response.writeHead(code, { "content-type": "application/json", ...headers }).end(JSON.stringify(body));
+}
+
+/** The system's clock, which a test can move forward to reach a deadline at a chosen step. */
+export function skippingClock(): Clock & { skip(durationMs: number): void } {
+  let skippedMs = 0;
+  return {
+    nowMs: () => systemClock.nowMs() + skippedMs,
+    monotonicMs: () => systemClock.monotonicMs() + skippedMs,
+    skip(durationMs) {
+      skippedMs += durationMs;
+    },
+  };
 }
 
 /** Polls for up to 30 s. */
