@@ -9,7 +9,9 @@ const seed = 1;
 const durationMs = 60_000;
 /** A faster machine stops here, so that it runs no input that a slower one has never run. */
 const roundsMax = 40;
-t.setTimeout(400_000);
+/** For each target, so that a stall fails the target that has it. The runner limits the whole file. */
+const timeout = 120_000;
+t.setTimeout(0);
 
 async function findingsOf(run: (text: string) => unknown) {
   const planted: FuzzTarget = {
@@ -25,19 +27,35 @@ async function findingsOf(run: (text: string) => unknown) {
   return fuzzer.findings.map(({ kind }) => kind);
 }
 
-t.test("the fuzzer finds a planted crash and planted quadratic cost, and accepts a rejection", async (t) => {
-  const failOn = (error: Error) => (text: string) => {
-    if (text.includes("!,")) throw error;
-  };
-  t.strictSame(await findingsOf(failOn(new TypeError("planted"))), ["crash"]);
-  t.strictSame(await findingsOf(failOn(new SyntaxError("bad input"))), []);
-  const quadratic = (text: string) => text.split(",").filter((_, __, items) => items.lastIndexOf("absent") >= 0);
-  t.strictSame(await findingsOf(quadratic), ["growth"]);
+t.test(
+  "the fuzzer finds a planted crash and planted quadratic cost, and accepts a rejection",
+  { timeout },
+  async (t) => {
+    const failOn = (error: Error) => (text: string) => {
+      if (text.includes("!,")) throw error;
+    };
+    t.strictSame(await findingsOf(failOn(new TypeError("planted"))), ["crash"]);
+    t.strictSame(await findingsOf(failOn(new SyntaxError("bad input"))), []);
+    const quadratic = (text: string) => text.split(",").filter((_, __, items) => items.lastIndexOf("absent") >= 0);
+    t.strictSame(await findingsOf(quadratic), ["growth"]);
+  },
+);
+
+t.test("mutated inputs stay small, and timers run between rounds", async (t) => {
+  const sizesBytes: number[] = [];
+  const run = (input: Uint8Array) => sizesBytes.push(input.length);
+  const acceptsAll = { name: "any", seeds: ["a".repeat(1_000)], inputBytesMax: 1 << 24, run, isRejection: () => false };
+  const fuzzer = new Fuzzer(acceptsAll, seed);
+  const timeLimit = AbortSignal.timeout(1);
+  for (let round = 0; round < 15; round++) await fuzzer.round();
+  const largeCount = sizesBytes.filter((sizeBytes) => sizeBytes > 100_000).length;
+  t.ok(largeCount < sizesBytes.length / 20, `only those of the growth checks are large: ${largeCount}`);
+  t.ok(timeLimit.aborted);
 });
 
 const targets = await loadTargets();
 for (const target of targets) {
-  t.test(target.name, async (t) => {
+  t.test(target.name, { timeout }, async (t) => {
     for (const input of target.seeds) await target.run(new Uint8Array(Buffer.from(input)));
     const fuzzer = new Fuzzer(target, seed);
     await fuzzer.start();

@@ -1,10 +1,16 @@
 // A seeded mutation fuzzer. It looks for errors that are not rejections, and for cost that grows faster than the input.
 // An input joins the corpus when it is rejected in a new way, which leads later mutations deeper into the parser.
+import { setImmediate } from "node:timers/promises";
 import { seededRng, utf8, type Rng } from "@triarch/base";
 import { mutate, pump } from "./mutate.ts";
 import type { FuzzTarget } from "./target.ts";
 
 const corpusMax = 2_000;
+/**
+ * An input joins the corpus only if it exceeds the largest seed by at most this. Mutations splice the corpus into itself,
+ * so its inputs would otherwise grow exponentially. The growth checks cover large inputs.
+ */
+const corpusExtraBytesMax = 16 * 1024;
 const mutationsPerPump = 400;
 const growthBytesMax = 1 << 20;
 const growthFactor = 8;
@@ -28,6 +34,7 @@ export class Fuzzer {
   readonly #target: FuzzTarget;
   readonly #rng: Rng;
   readonly #material: { readonly corpus: Uint8Array[]; readonly dictionary: readonly Uint8Array[] };
+  readonly #corpusInputBytesMax: number;
   readonly #outcomes = new Set<string>();
   readonly #findings = new Map<string, Finding>();
   inputs = 0;
@@ -37,6 +44,7 @@ export class Fuzzer {
     this.#target = target;
     this.#rng = seededRng(seed);
     this.#material = { corpus: target.seeds.map(bytesOf), dictionary: (target.dictionary ?? []).map(bytesOf) };
+    this.#corpusInputBytesMax = Math.max(...this.#material.corpus.map(({ length }) => length)) + corpusExtraBytesMax;
   }
 
   /** One finding per kind of crash, and at most one about growth. */
@@ -58,11 +66,14 @@ export class Fuzzer {
     for (let count = 0; count < mutationsPerPump; count++) {
       const input = mutate(this.#rng, this.#material).slice(0, this.#target.inputBytesMax);
       const outcome = await this.#run(input);
-      if (this.#outcomes.has(outcome) || corpus.length >= corpusMax) continue;
+      if (this.#outcomes.has(outcome) || corpus.length >= corpusMax || input.length > this.#corpusInputBytesMax)
+        continue;
       this.#outcomes.add(outcome);
       corpus.push(input);
     }
     await this.#checkGrowth("a repeated slice", pump(this.#rng, this.#material));
+    // Most targets never wait. Without a turn of the event loop, a time limit would expire in a later target.
+    await setImmediate();
   }
 
   /** @returns a class of outcome, which is the same for errors that differ only in the values they quote */

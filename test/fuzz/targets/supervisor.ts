@@ -2,7 +2,7 @@
 import { Readable } from "node:stream";
 import { requireFreeIdentity } from "@triarch/enrollment";
 import { parseCredentials, parseCsrs, parseJoinRequest } from "@triarch/host";
-import { createCsr, parseCsr } from "@triarch/pki";
+import { parseCsr } from "@triarch/pki";
 import { HttpFailure, LeasedFaults, readJson } from "@triarch/supervisor";
 import type { FuzzTarget } from "../target.ts";
 
@@ -12,7 +12,15 @@ const isRejection = (error: unknown) => error instanceof HttpFailure && error.st
 const dictionary = ["null", "[]", "{}", "1e999", "-1", '"', ",", "*.", "::ffff:", "::", ".svc", "%eth0", "\\u0000"];
 const join = { name: "a1", secret: "s".repeat(32), token: "t", role: "agent", address: "192.0.2.21", csrs: ["c"] };
 const servers = [{ name: "s1", role: "server", address: "192.0.2.11", apiNames: ["*.k8s.test"] }] as const;
-const { csrPem } = await createCsr({ commonName: "a1", dnsNames: ["a1"], ipAddresses: ["192.0.2.21"] });
+/** From `createCsr`, for a1 at 192.0.2.21. A new key in each run would give the same seed other inputs. */
+const csrPem = `-----BEGIN CERTIFICATE REQUEST-----
+MIHvMIGVAgEAMA0xCzAJBgNVBAMMAmExMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcD
+QgAEwVWGB/IMbnT/UdJeEAmEpdSKKaswfgGnyWP8ZsJRps++FHsK6r4mhTGHlFLm
+fXHi++cn9NzrqSz/2mXBKnRuyaAmMCQGCSqGSIb3DQEJDjEXMBUwEwYDVR0RBAww
+CoICYTGHBMAAAhUwCgYIKoZIzj0EAwIDSQAwRgIhAN7d2UE3/yICfwbEt7uCLaOf
+6jL1kk5RV2XABpxjuGWRAiEAm/Di54RO7mF+HmErIpHhIhF4xwdrOK0eI++m3V3G
+9ZY=
+-----END CERTIFICATE REQUEST-----`;
 
 export const targets: readonly FuzzTarget[] = [
   {
