@@ -32,14 +32,18 @@ function fail(what, remedy) {
   process.exit(1);
 }
 
-function npm(args) {
+function tryNpm(args) {
   // Under `npm install -g` or `npm pack --dry-run`, the environment carries settings that must not apply here.
   const here = ["--global=false", "--location=project", "--dry-run=false", `--prefix=${top}`];
-  const result = spawnSync("npm", [...args, ...here], {
+  return spawnSync("npm", [...args, ...here], {
     cwd: top,
     stdio: ["ignore", "pipe", "pipe"],
     encoding: "utf8",
   });
+}
+
+function npm(args) {
+  const result = tryNpm(args);
   if (result.status !== 0) {
     process.stderr.write(`${result.stdout ?? ""}${result.stderr ?? ""}\n`);
     fail(`\`npm ${args.join(" ")}\` failed${result.error ? `: ${result.error.message}` : ""}`, "see its output above");
@@ -66,7 +70,9 @@ function ensureInstalled(inPrepare) {
   if (install) {
     process.stderr.write("triarch: installing packages (npm ci) ...\n");
     const startedAt = Date.now();
-    npm(["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"]);
+    const args = ["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
+    // The lock file pins each package's hash, so cached metadata suffices unless it is older than a pinned version.
+    if (tryNpm([...args, "--prefer-offline"]).status !== 0) npm(args);
     process.stderr.write(`triarch: packages installed in ${Math.round((Date.now() - startedAt) / 1000)} s\n`);
   }
   if (ownNodeVersion() === undefined) {
