@@ -3,6 +3,7 @@
 // by message. Other bodies are compared whole, ignoring the order of keys and of managed fields.
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import type { Exchange, ActualResponse } from "./conversations.ts";
+import { requestedAddress, requestedNodePorts } from "./requested-values.ts";
 
 export type DifferenceKind = "status" | "reason" | "causes" | "body" | "message";
 
@@ -29,9 +30,7 @@ const agingColumns: ReadonlySet<string> = new Set([
   "Last Schedule",
   "Last Seen",
 ]);
-/** Ports and addresses that the conversations request explicitly. */
-const fixedNodePorts: ReadonlySet<JsonValue> = new Set([30_080, 31_053, 31_234]);
-const fixedAddress = "10.96.77.77";
+const fixedNodePorts: ReadonlySet<JsonValue> = new Set(requestedNodePorts);
 const shownCharactersMax = 160;
 
 /** @returns undefined when they are equal */
@@ -113,7 +112,7 @@ function markedText(text: string, key: string): string {
   if (key === "storageVersionHash" || key === "token") return `<${key}>`;
   // The recorded server and ours listen on different ports.
   if (key === "serverAddress") return "<serverAddress>";
-  if (/^10\.96\.\d+\.\d+$/.test(text) && text !== fixedAddress) return "<clusterIP>";
+  if (/^10\.96\.\d+\.\d+$/.test(text) && text !== requestedAddress) return "<clusterIP>";
   return text
     .replace(/"?[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"?/g, "<uid>")
     .replace(/:3\d{4}\//g, ":<nodePort>/")

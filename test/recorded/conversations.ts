@@ -2,6 +2,7 @@
 // requests use values from earlier responses of the same group.
 import { recordedBytes } from "@triarch/test-support";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
+import { moveToStaticBands } from "./requested-values.ts";
 
 export interface RecordedRequest {
   readonly method: string;
@@ -49,8 +50,7 @@ export interface ActualResponse {
 export type Send = (request: SentRequest) => Promise<ActualResponse>;
 
 export function readConversations(groupPrefix = ""): readonly Exchange[] {
-  return recordedBytes("conversations.jsonl")
-    .toString()
+  return moveToStaticBands(recordedBytes("conversations.jsonl").toString())
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => JSON.parse(line) as Exchange)

@@ -17,6 +17,7 @@ const clusterIp = (body: JsonObject): string => textAt(objectAt(body, "spec"), "
 const nodePort = (body: JsonObject): unknown =>
   (listAt(objectAt(body, "spec") ?? {}, "ports")[0] as JsonObject)["nodePort"];
 
+// Requested ports and addresses are in the static bands, so that no random allocation takes one first.
 t.test("ranges", async (t) => {
   const cidr = parseServiceCidr("10.96.0.0/16");
   t.same(
@@ -64,16 +65,16 @@ t.test("explicit values, conflicts, and release after a failed write", async (t)
   const server = await startTestServer();
   t.teardown(() => server.close());
   const { call } = server;
-  t.equal(clusterIp((await call("POST", services, service("a", { clusterIP: "10.96.7.7" }))).body), "10.96.7.7");
+  t.equal(clusterIp((await call("POST", services, service("a", { clusterIP: "10.96.0.77" }))).body), "10.96.0.77");
   t.match(
-    (await call("POST", services, service("b", { clusterIP: "10.96.7.7" }))).body["message"],
+    (await call("POST", services, service("b", { clusterIP: "10.96.0.77" }))).body["message"],
     /provided IP is already allocated/,
   );
   t.match(
     (await call("POST", services, service("b", { clusterIP: "10.1.1.1" }))).body["message"],
     /does not match the current range/,
   );
-  t.match((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.7.7")).body, {
+  t.match((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.0.77")).body, {
     spec: { parentRef: { resource: "services", name: "a" } },
   });
   t.match((await call("POST", services, service("h", { clusterIP: "None" }))).body, {
@@ -81,8 +82,8 @@ t.test("explicit values, conflicts, and release after a failed write", async (t)
   });
   const port = (name: string, nodePort: number) =>
     call("POST", services, service(name, { type: "NodePort", ports: [{ port: 80, nodePort }] }));
-  t.equal((await port("p1", 31_000)).statusCode, 201);
-  t.match((await port("p2", 31_000)).body["message"], /provided port is already allocated/);
+  t.equal((await port("p1", 30_000)).statusCode, 201);
+  t.match((await port("p2", 30_000)).body["message"], /provided port is already allocated/);
   t.match((await port("p2", 80)).body["message"], /provided port is not in the valid range/);
   t.equal((await call("POST", services, service("a"))).body["reason"], "AlreadyExists");
   // The rejected services' addresses are free again. Only those of the API, a and p1 are held.
@@ -90,13 +91,13 @@ t.test("explicit values, conflicts, and release after a failed write", async (t)
   t.equal(held.length, 3);
   const merge = { "content-type": "application/merge-patch+json" };
   const changed = await call("PATCH", `${services}/a`, { spec: { type: "NodePort" } }, merge);
-  t.match(changed.body, { spec: { clusterIP: "10.96.7.7" } });
+  t.match(changed.body, { spec: { clusterIP: "10.96.0.77" } });
   t.type(nodePort(changed.body), "number");
   await call("DELETE", `${services}/p1`);
-  t.equal((await port("p3", 31_000)).statusCode, 201, "a deleted service's port is free");
+  t.equal((await port("p3", 30_000)).statusCode, 201, "a deleted service's port is free");
   const put = await call("PUT", `${services}/by-put`, service("by-put"));
   t.match([put.statusCode, clusterIp(put.body)], [201, /^10\.96\./], "a PUT that creates allocates too");
-  const moved = await call("PATCH", `${services}/by-put`, { spec: { clusterIP: "10.96.7.8" } }, merge);
+  const moved = await call("PATCH", `${services}/by-put`, { spec: { clusterIP: "10.96.0.78" } }, merge);
   t.match(moved.body["message"], /may not change once set/);
 });
 
@@ -110,16 +111,16 @@ t.test("duplicate and unavailable node ports are reported before other errors", 
   const nodePorts = (body: JsonObject): readonly unknown[] =>
     listAt(objectAt(body, "spec") ?? {}, "ports").map((port) => (port as JsonObject)["nodePort"]);
 
-  const dns = { name: "dns", port: 53, nodePort: 31_053 };
+  const dns = { name: "dns", port: 53, nodePort: 30_053 };
   const shared = await make("shared", [dns, { name: "udp", port: 53, protocol: "UDP" }]);
-  t.strictSame(nodePorts(shared.body), [31_053, 31_053], "one port for both protocols of a port");
+  t.strictSame(nodePorts(shared.body), [30_053, 30_053], "one port for both protocols of a port");
   const twice = [
-    { name: "a", port: 80, nodePort: 31_080 },
-    { name: "b", port: 81, protocol: "UDP", nodePort: 31_080 },
+    { name: "a", port: 80, nodePort: 30_080 },
+    { name: "b", port: 81, protocol: "UDP", nodePort: 30_080 },
   ];
   t.match((await make("twice", twice)).body, {
     code: 422,
-    details: { causes: [{ field: "spec.ports[1].nodePort", message: /31080: provided port is already allocated/ }] },
+    details: { causes: [{ field: "spec.ports[1].nodePort", message: /30080: provided port is already allocated/ }] },
   });
   t.match(
     (await make("wrong", [{ port: 0, nodePort: 80 }])).body["message"],
@@ -128,14 +129,14 @@ t.test("duplicate and unavailable node ports are reported before other errors", 
   t.equal((await make("again", twice.slice(0, 1))).statusCode, 201, "the rejected services released their ports");
 
   const local = { type: "LoadBalancer", externalTrafficPolicy: "Local" };
-  const taken = await make("health", [{ port: 80 }], { ...local, healthCheckNodePort: 31_080 });
-  t.match(taken.body, { code: 500, message: /failed to allocate requested HealthCheck NodePort 31080: provided port/ });
-  const balanced = await make("lb", [{ port: 80 }], { ...local, healthCheckNodePort: 31_081 });
-  t.match(balanced.body, { spec: { healthCheckNodePort: 31_081 } });
-  const moved = await call("PATCH", `${services}/lb`, { spec: { healthCheckNodePort: 31_082 } }, merge);
+  const taken = await make("health", [{ port: 80 }], { ...local, healthCheckNodePort: 30_080 });
+  t.match(taken.body, { code: 500, message: /failed to allocate requested HealthCheck NodePort 30080: provided port/ });
+  const balanced = await make("lb", [{ port: 80 }], { ...local, healthCheckNodePort: 30_081 });
+  t.match(balanced.body, { spec: { healthCheckNodePort: 30_081 } });
+  const moved = await call("PATCH", `${services}/lb`, { spec: { healthCheckNodePort: 30_082 } }, merge);
   t.match(moved.body["message"], /spec.healthCheckNodePort: Forbidden: field is immutable/);
   await call("PATCH", `${services}/lb`, { spec: { externalTrafficPolicy: "Cluster" } }, merge);
-  t.equal((await make("free", [{ port: 80, nodePort: 31_081 }])).statusCode, 201, "no checks, no port for them");
+  t.equal((await make("free", [{ port: 80, nodePort: 30_081 }])).statusCode, 201, "no checks, no port for them");
 
   const without = service("lb", { type: "LoadBalancer", allocateLoadBalancerNodePorts: false });
   t.strictSame(nodePorts((await call("PUT", `${services}/lb`, without)).body), [undefined]);
@@ -148,16 +149,16 @@ t.test("a service moves between types and keeps only what its type has", async (
   const merge = { "content-type": "application/merge-patch+json" };
   const patch = async (spec: JsonObject): Promise<JsonObject> =>
     objectAt((await call("PATCH", `${services}/s`, { spec }, merge)).body, "spec") ?? {};
-  const first = clusterIp((await call("POST", services, service("s", { clusterIP: "10.96.9.9" }))).body);
-  t.equal(first, "10.96.9.9");
+  const first = clusterIp((await call("POST", services, service("s", { clusterIP: "10.96.0.99" }))).body);
+  t.equal(first, "10.96.0.99");
   // The older field alone still names the address.
   const named = await patch({ type: "ExternalName", externalName: "a.example.com", clusterIPs: null });
   t.strictSame(Object.keys(named).sort(), ["externalName", "ports", "sessionAffinity", "type"]);
-  t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.9.9")).statusCode, 404);
+  t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.0.99")).statusCode, 404);
   const wrong = await call("PATCH", `${services}/s`, { spec: { internalTrafficPolicy: "Ask" } }, merge);
   t.match(wrong.body["message"], /spec.internalTrafficPolicy: Unsupported value: "Ask"/);
-  const back = await patch({ type: "ClusterIP", externalName: null, clusterIP: "10.96.9.9" });
-  t.match(back, { clusterIP: "10.96.9.9", clusterIPs: ["10.96.9.9"], ipFamilies: ["IPv4"] });
+  const back = await patch({ type: "ClusterIP", externalName: null, clusterIP: "10.96.0.99" });
+  t.match(back, { clusterIP: "10.96.0.99", clusterIPs: ["10.96.0.99"], ipFamilies: ["IPv4"] });
   const headless = await call("PATCH", `${services}/s`, { spec: { clusterIP: "None", clusterIPs: ["None"] } }, merge);
   t.match(headless.body["message"], /may not change once set/);
 });
@@ -166,7 +167,7 @@ t.test("a deleted service releases its allocations, also after a finalizer delay
   const server = await startTestServer();
   t.teardown(() => server.close());
   const { call } = server;
-  const held = service("held", { type: "NodePort", clusterIP: "10.96.8.8", ports: [{ port: 80, nodePort: 31_500 }] });
+  const held = service("held", { type: "NodePort", clusterIP: "10.96.0.88", ports: [{ port: 80, nodePort: 30_050 }] });
   const endpoints = "/api/v1/namespaces/default/endpoints";
   for (const finalizers of [[], ["example.com/balancer"]]) {
     const made = await call("POST", services, { ...held, metadata: { name: "held", finalizers } });
@@ -174,12 +175,12 @@ t.test("a deleted service releases its allocations, also after a finalizer delay
     await call("POST", endpoints, { apiVersion: "v1", kind: "Endpoints", metadata: { name: "held" } });
     await call("DELETE", `${services}/held`);
     if (finalizers.length > 0) {
-      t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.8.8")).statusCode, 200);
+      t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.0.88")).statusCode, 200);
       const merge = { "content-type": "application/merge-patch+json" };
       await call("PATCH", `${services}/held`, { metadata: { finalizers: null } }, merge);
     }
     t.equal((await call("GET", `${endpoints}/held`)).statusCode, 404);
-    t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.8.8")).statusCode, 404);
+    t.equal((await call("GET", "/apis/networking.k8s.io/v1/ipaddresses/10.96.0.88")).statusCode, 404);
   }
   t.equal((await call("POST", services, held)).statusCode, 201);
 });
