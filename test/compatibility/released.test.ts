@@ -23,7 +23,7 @@ import {
 const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third });
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
-t.setTimeout(540_000);
+t.setTimeout(400_000);
 
 t.test("every package keeps its exports", async (t) => {
   const exports = packageExports(top);

@@ -9,9 +9,9 @@ const seed = 1;
 const durationMs = 60_000;
 /** A faster machine stops here, so that it runs no input that a slower one has never run. */
 const roundsMax = 40;
-/** For each target, so that a stall fails the target that has it. The runner limits the whole file. */
+/** For each target, so that a stall fails the target that has it. */
 const timeout = 120_000;
-t.setTimeout(0);
+t.setTimeout(400_000);
 
 async function findingsOf(run: (text: string) => unknown) {
   const planted: FuzzTarget = {

@@ -18,7 +18,7 @@ const writersAtOnce = 16;
 const pods = "/api/v1/namespaces/default/pods";
 const skip = existsSync("/proc/self/clear_refs") ? false : "no peak of resident memory without Linux's /proc";
 
-t.setTimeout(180_000);
+t.setTimeout(110_000);
 
 t.test("a long list needs little memory beside the cache", { skip }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "list-memory-"));

@@ -17,7 +17,7 @@ t.teardown(() => server.close());
 
 const path = "/api/v1/namespaces/default/configmaps";
 // A gigabyte passes through here.
-t.setTimeout(180_000);
+t.setTimeout(110_000);
 
 const itemCount = 200;
 const filler = "x".repeat(100_000);

@@ -4,7 +4,7 @@ import { utf8 } from "@triarch/base";
 import t from "tap";
 import { startTestServer, until } from "./support/test-server.ts";
 
-t.setTimeout(180_000);
+t.setTimeout(120_000);
 const server = await startTestServer();
 t.teardown(() => server.close());
 const mergePatch = { "content-type": "application/merge-patch+json" };

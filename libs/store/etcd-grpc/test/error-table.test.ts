@@ -6,7 +6,7 @@ import { laterPrograms, startRealEtcd } from "./real-etcd.ts";
 
 // Checks each row of etcd's error table: its message and code as they arrive over the wire.
 
-t.setTimeout(180_000);
+t.setTimeout(60_000);
 
 t.test("every error is triggered, or listed with the reason why it cannot be", async (t) => {
   const fixtures = new Fixtures(t);

@@ -22,7 +22,7 @@ import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
 import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
 
-const timeout = 180_000;
+const timeout = 110_000;
 t.setTimeout(timeout);
 t.jobs = 6;
 

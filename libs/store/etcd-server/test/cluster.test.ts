@@ -3,7 +3,7 @@ import { attempt, create, describe } from "./cluster-writes.ts";
 import { WatchRecorder } from "./watch-recorder.ts";
 import { WorkerCluster } from "./worker-cluster.ts";
 
-t.setTimeout(180_000); // allow for a busy machine
+t.setTimeout(60_000); // allow for a busy machine
 
 t.test("every member serves every request", async (t) => {
   const cluster = await WorkerCluster.start(t.testdir({}), 3);

@@ -7,7 +7,7 @@ import { freePorts } from "@triarch/test-ports";
 import { EtcdServerError, memberIdText, type EtcdServer, type RunningStore, type StoreOptions } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
-t.setTimeout(180_000);
+t.setTimeout(60_000);
 
 interface Added {
   readonly id: bigint;

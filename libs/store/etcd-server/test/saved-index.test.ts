@@ -10,7 +10,7 @@ import { restoreIntoDataDir, type EtcdServer } from "../src/index.ts";
 import { unsavedBytesMin } from "../src/saved-index/index-saver.ts";
 import { LocalCluster, until } from "./local-cluster.ts";
 
-t.setTimeout(180_000);
+t.setTimeout(90_000);
 
 const everything = { key: new Uint8Array(1), rangeEnd: new Uint8Array(1) };
 const value = new Uint8Array(1024 * 1024);

@@ -8,7 +8,7 @@ import { silentLogger } from "@triarch/telemetry";
 import { startStore } from "../src/index.ts";
 import { LoneRaft } from "./lone-raft.ts";
 
-t.setTimeout(180_000); // writes 200 MiB to a shared disk
+t.setTimeout(120_000); // writes 200 MiB to a shared disk
 
 const mib = 1024 * 1024;
 const storeMib = 200;
