@@ -91,6 +91,7 @@ export const controlPlane: Statements = {
     states`Lease to it for ${fencing.number("successorLeadMs")}`,
     states`Lease unchanged for ${fencing.number("takeoverAfterMs")}`,
     states`or for ${fencing.number("doubtfulTakeoverAfterMs")} while most`,
+    states`then waits ${fencing.number("survivorTakeoverAfterMs")} instead`,
     states`renewing every ${fencing.number("alertPeriodMs")}, until ${fencing.number("alertAfterReturnMs")} after`,
   ],
   "internals/store.md": [

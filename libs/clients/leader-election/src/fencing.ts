@@ -13,6 +13,11 @@ const takeoverAfterMs = 650;
  * holder may need this long to notice that.
  */
 const doubtfulTakeoverAfterMs = 2_000;
+/**
+ * A holder that has renewed without its server was not lost with it. Its renewals can be far slower than the standby's
+ * reads, which may go to a less busy server.
+ */
+const survivorTakeoverAfterMs = 5_000;
 /** When the standby's reads are slow, so are the holder's renewals. It waits this many times its slowest read more. */
 const slowReadFactor = 2;
 /** Other standbys leave the Lease to the successor for this long, because it has the caches. */
@@ -25,6 +30,10 @@ export const alertAfterReturnMs = 10_000;
 /** A released candidate keeps the annotations when it takes over, so they count only for the holder that they name. */
 const holderAnnotation = "triarch.dev/fenced-holder";
 const serverAnnotation = "triarch.dev/holder-server";
+/** Names the holder if it wrote this version while its own server was unhealthy. */
+const survivorAnnotation = "triarch.dev/outlived-server";
+
+type Annotations = Readonly<Record<string, string>>;
 
 /** A candidate's promise that it sends every write of its term with the fencing token. */
 export interface Fencing extends Pick<BalancedKubeClient, "masters" | "onMasterEvent" | "onSuspicion"> {
@@ -36,29 +45,44 @@ export interface Fencing extends Pick<BalancedKubeClient, "masters" | "onMasterE
   readonly client: KubeClient;
 }
 
-export function fencingAnnotations(identity: string, { server }: Fencing): Readonly<Record<string, string>> {
-  return { [holderAnnotation]: identity, [serverAnnotation]: server };
+export function withFencingAnnotations(current: Annotations, identity: string, fencing: Fencing): Annotations {
+  const { [survivorAnnotation]: _, ...kept } = current;
+  const annotations = { ...kept, [holderAnnotation]: identity, [serverAnnotation]: fencing.server };
+  return isOwnServerUnhealthy(fencing) ? { ...annotations, [survivorAnnotation]: identity } : annotations;
+}
+
+export function survivorOf(lease: Lease): string | undefined {
+  return lease.metadata?.annotations?.[survivorAnnotation];
+}
+
+/** Whether the holder is fenced, and its server is unhealthy. */
+export function isHolderServerUnhealthy(lease: Lease | undefined, fencing: Fencing | undefined): boolean {
+  const annotations = lease?.metadata?.annotations ?? {};
+  const holder = lease?.spec?.holderIdentity;
+  if (fencing === undefined || !holder || annotations[holderAnnotation] !== holder) return false;
+  return fencing.masters().some(({ url, healthy }) => url === annotations[serverAnnotation] && !healthy);
 }
 
 /** Whether the holder is fenced, and its server is unhealthy while another one is healthy. */
 export function isHolderServerLost(lease: Lease | undefined, fencing: Fencing | undefined): boolean {
-  const annotations = lease?.metadata?.annotations ?? {};
-  const holder = lease?.spec?.holderIdentity;
-  if (fencing === undefined || !holder || annotations[holderAnnotation] !== holder) return false;
-  const masters = fencing.masters();
-  const server = masters.find(({ url }) => url === annotations[serverAnnotation]);
-  return server?.healthy === false && masters.some(({ healthy }) => healthy);
+  const masters = fencing?.masters() ?? [];
+  return isHolderServerUnhealthy(lease, fencing) && masters.some(({ healthy }) => healthy);
 }
 
 export function isOwnServerUnhealthy(fencing: Fencing | undefined): boolean {
   return fencing?.masters().some(({ url, healthy }) => url === fencing.server && !healthy) ?? false;
 }
 
-/** @param slowestReadMs of the reads since the loss, but for the first, which may have waited for an election */
-export function takeoverDelayMs(slowestReadMs: number, fencing: Fencing | undefined): number {
+/** @param loss.slowestReadMs of the reads since the loss, but for the first, which may have waited for an election */
+export function takeoverDelayMs(
+  loss: { readonly slowestReadMs: number; readonly hasHolderSurvived: boolean },
+  fencing: Fencing | undefined,
+): number {
+  const slackMs = slowReadFactor * loss.slowestReadMs;
+  if (loss.hasHolderSurvived) return survivorTakeoverAfterMs + slackMs;
   const masters = fencing?.masters() ?? [];
   const areMostHealthy = 2 * masters.filter(({ healthy }) => healthy).length > masters.length;
-  return (areMostHealthy ? takeoverAfterMs : doubtfulTakeoverAfterMs) + slowReadFactor * slowestReadMs;
+  return (areMostHealthy ? takeoverAfterMs : doubtfulTakeoverAfterMs) + slackMs;
 }
 
 /**

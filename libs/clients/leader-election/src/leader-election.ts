@@ -120,7 +120,7 @@ function pacing(
   let alert = new AbortController();
   const onHealthChange = (): void => {
     record.noteServerHealth();
-    if (!record.isHolderServerLost && !record.isJustBack) return;
+    if (!record.isHolderServerLost && !record.mayLookLost) return;
     if (record.isHolderServerLost) onHolderLost?.();
     alert.abort();
     alert = new AbortController();

@@ -3,12 +3,14 @@ import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import {
   alertAfterReturnMs,
-  fencingAnnotations,
   isHolderServerLost,
+  isHolderServerUnhealthy,
   isOwnServerUnhealthy,
   successorLeadMs,
   successorOf,
+  survivorOf,
   takeoverDelayMs,
+  withFencingAnnotations,
 } from "./fencing.ts";
 import type { LeaderElectionOptions } from "./leader-election.ts";
 
@@ -32,6 +34,8 @@ export class LeaseRecord {
   #writtenAtMs = -Infinity;
   /** Since the first read that succeeded after the holder's server was lost. */
   #loss: { readonly sinceMs: number; slowestReadMs: number } | undefined;
+  /** The holder that has renewed without its server, until that server is healthy again. */
+  #survivor: string | undefined;
   #wasOwnServerUnhealthy = false;
   #ownServerReturnedAtMs = -Infinity;
   #isSuccessor = false;
@@ -59,21 +63,25 @@ export class LeaseRecord {
   /** The health of a master has changed. A server that returns, however briefly, starts the takeover delay again. */
   noteServerHealth(): void {
     if (!this.isHolderServerLost) this.#loss = undefined;
+    if (!isHolderServerUnhealthy(this.#lease, this.#options.fencing)) this.#survivor = undefined;
     const isUnhealthy = isOwnServerUnhealthy(this.#options.fencing);
     if (this.#wasOwnServerUnhealthy && !isUnhealthy) this.#ownServerReturnedAtMs = this.#options.clock.monotonicMs();
     this.#wasOwnServerUnhealthy = isUnhealthy;
   }
 
-  /** Whether this candidate holds the Lease, and a standby may not know yet that its server is back. */
-  get isJustBack(): boolean {
-    const { identity, clock } = this.#options;
-    const isHolder = this.#lease?.spec?.holderIdentity === identity;
-    return isHolder && clock.monotonicMs() - this.#ownServerReturnedAtMs < alertAfterReturnMs;
+  /**
+   * Whether this candidate holds the Lease, and a standby may consider its server lost: it is unhealthy or just back. The
+   * health of the other servers plays no part, because the standby may judge them differently.
+   */
+  get mayLookLost(): boolean {
+    const { identity, clock, fencing } = this.#options;
+    if (this.#lease?.spec?.holderIdentity !== identity) return false;
+    return isOwnServerUnhealthy(fencing) || clock.monotonicMs() - this.#ownServerReturnedAtMs < alertAfterReturnMs;
   }
 
-  /** Whether a takeover may be near: the holder's server is lost or just back, or the Lease is free and left to the successor. */
+  /** Whether a takeover may be near: the holder's server is or may look lost, or the Lease is free and left to the successor. */
   get isAlert(): boolean {
-    return this.isHolderServerLost || this.isJustBack || this.#isLeftToSuccessor();
+    return this.isHolderServerLost || this.mayLookLost || this.#isLeftToSuccessor();
   }
 
   /** Infinity unless an early takeover is still ahead. */
@@ -199,7 +207,7 @@ export class LeaseRecord {
   #annotated(metadata: NonNullable<Lease["metadata"]>): NonNullable<Lease["metadata"]> {
     const { identity, fencing } = this.#options;
     if (fencing === undefined) return metadata;
-    return { ...metadata, annotations: { ...metadata.annotations, ...fencingAnnotations(identity, fencing) } };
+    return { ...metadata, annotations: withFencingAnnotations(metadata.annotations ?? {}, identity, fencing) };
   }
 
   #claimedSpec(spec: Lease["spec"]): NonNullable<Lease["spec"]> {
@@ -230,9 +238,10 @@ export class LeaseRecord {
   #abandonedAtMs(): number {
     if (this.#loss === undefined || !this.heldByOther) return Infinity;
     const { sinceMs, slowestReadMs } = this.#loss;
+    const hasHolderSurvived = this.#survivor === this.#lease?.spec?.holderIdentity;
     return (
       Math.max(this.#changedAtMs, sinceMs) +
-      takeoverDelayMs(slowestReadMs, this.#options.fencing) +
+      takeoverDelayMs({ slowestReadMs, hasHolderSurvived }, this.#options.fencing) +
       this.#precedenceMs()
     );
   }
@@ -277,6 +286,7 @@ export class LeaseRecord {
   #observe(lease: Lease): void {
     this.#lease = lease;
     this.#changedAtMs = this.#options.clock.monotonicMs();
+    this.#survivor = survivorOf(lease) ?? this.#survivor;
     this.noteServerHealth();
     if (this.heldByOther) this.#reportSuccession();
     const holder = lease.spec?.holderIdentity ?? "";

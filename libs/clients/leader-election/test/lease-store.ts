@@ -58,6 +58,7 @@ export function leaseStore() {
     losingWrites,
     reads: () => reads,
     holder: () => lease?.spec?.holderIdentity,
+    annotations: () => lease?.metadata?.annotations ?? {},
     transitions: () => lease?.spec?.leaseTransitions,
   };
 }

@@ -40,7 +40,7 @@ function fencedCandidate(
     stop.abort();
     return ended;
   };
-  return { state, started: started.promise, ended, close };
+  return { state, lost, started: started.promise, ended, close };
 }
 
 async function afterServerLoss(t: Test, holder: { readonly isFenced: boolean; readonly isAlive: boolean }) {
@@ -161,4 +161,65 @@ t.test("while most servers look lost, a standby waits longer for the holder", as
   for (const server of ["a", "b"]) health.emit("lost", server);
   t.equal(await nextHolder(), "c");
   t.ok(store.time.clock.monotonicMs() - lostAtMs >= 2_000, "not before the longer wait is over");
+});
+
+t.test("a holder keeps the Lease when it briefly suspects the remaining servers too", async (t) => {
+  const [store, servers] = [leaseStore(), ["a", "b", "c"]];
+  const [ofHolder, ofStandby] = [new EventEmitter(), new EventEmitter()];
+  const a = fencedCandidate(store, "a", ofHolder, servers);
+  await a.started;
+  const b = fencedCandidate(store, "b", ofStandby, servers);
+  t.teardown(() => Promise.all([a.close(), b.close()]));
+  await store.time.sleep(50);
+  for (const server of ["b", "c", "a"]) ofHolder.emit("lost", server);
+  ofStandby.emit("lost", "a");
+  await store.time.sleep(100);
+  // A suspicion ends without an event.
+  for (const server of ["b", "c"]) a.lost.delete(server);
+  await store.time.sleep(3_000);
+  t.equal(store.holder(), "a");
+});
+
+/** "b" has renewed once since its server was lost. */
+async function afterOutlivedServer(t: Test) {
+  const candidates = await threeCandidates(t, ["c"]);
+  const { store, health, nextHolder } = candidates;
+  health.emit("lost", "b");
+  await store.time.sleep(50);
+  const takeoverMs = async () => {
+    const startedMs = store.time.clock.monotonicMs();
+    store.cut.add("b");
+    health.emit("lost", "b");
+    await nextHolder();
+    return store.time.clock.monotonicMs() - startedMs;
+  };
+  return { ...candidates, takeoverMs };
+}
+
+t.test("a holder that has outlived its server keeps the Lease when only its own requests stall", async (t) => {
+  const holderAfterStall = async (alsoSuspected: string[]) => {
+    const { store, health } = await afterOutlivedServer(t);
+    store.cut.add("b");
+    for (const server of alsoSuspected) health.emit("lost", server);
+    for (const server of alsoSuspected) health.emit("back", server);
+    await store.time.sleep(3_000);
+    store.cut.clear();
+    await store.time.sleep(6_000);
+    return store.holder();
+  };
+  t.strictSame([await holderAfterStall([]), await holderAfterStall(["a", "c"])], ["b", "b"]);
+});
+
+t.test("if that holder is lost later, it is still replaced before its Lease expires", async (t) => {
+  const { takeoverMs } = await afterOutlivedServer(t);
+  t.equal(Math.round((await takeoverMs()) / 1_000), 5);
+});
+
+t.test("having outlived one loss does not delay the takeover after the next", async (t) => {
+  const { store, health, takeoverMs } = await afterOutlivedServer(t);
+  t.equal(store.annotations()["triarch.dev/outlived-server"], "b");
+  store.cut.add("b");
+  health.emit("back", "b");
+  t.ok((await takeoverMs()) < 1_000);
+  t.notOk("triarch.dev/outlived-server" in store.annotations());
 });
