@@ -12,6 +12,7 @@ import { recordFiles } from "./record-files.ts";
 import { recordHosts } from "./record-hosts.ts";
 import {
   components,
+  disruptiveJsonFields,
   fixtureBasePort,
   fixtureKey,
   flagsOf,
@@ -67,7 +68,10 @@ try {
   const stored = ["snapshot.db", sealed, "data/cluster.json", "data/m1", "data/m2", "data/m3"];
   await runCommand("tar", ["-czf", join(out, "stored.tar.gz"), "--exclude=LOG*", "-C", folder, ...stored]);
   await onCluster("up --detach");
-  const json = await jsonFields(triarch, dataDir, join(folder, "snapshot.db"));
+  const json = {
+    ...(await jsonFields(triarch, dataDir, join(folder, "snapshot.db"))),
+    ...(await disruptiveJsonFields(triarch, dataDir)),
+  };
   await onCluster("down");
   const programs: Surface = {};
   for (const name of components)

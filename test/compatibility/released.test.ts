@@ -1,15 +1,19 @@
 // What each release exported, accepted and printed is still there, and what its local cluster stored still opens.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Command } from "commander";
 import t from "tap";
 import { runCommand } from "@triarch/machine";
+import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import first from "./fixtures/0.1.0/surface.json" with { type: "json" };
 import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
 import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
+import fourth from "./fixtures/0.4.0/surface.json" with { type: "json" };
 import {
+  disruptiveJsonFields,
   fixtureBasePort,
   fixtureKey,
   flagsOf,
@@ -20,10 +24,17 @@ import {
   type Surface,
 } from "./surface.ts";
 
-const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third });
+const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third, "0.4.0": fourth });
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
-t.setTimeout(400_000);
+t.setTimeout(600_000);
+
+/** What `triarch COMMAND --help` prints, without the cost of a process. Empty if there is no such command. */
+function helpOf(command: string): string {
+  let found: Command | undefined = buildProgram();
+  for (const word of command.split(" ")) found = found?.commands.find((child) => child.name() === word);
+  return found?.helpInformation() ?? "";
+}
 
 t.test("every package keeps its exports", async (t) => {
   const exports = packageExports(top);
@@ -33,12 +44,12 @@ t.test("every package keeps its exports", async (t) => {
 t.test("every command and program keeps its flags", async (t) => {
   const commands: Surface = {};
   for (const command of new Set(releases.flatMap(([, released]) => Object.keys(released.commands)))) {
-    const help = await triarch(`${command} --help`.trim().split(" "));
+    const help = command === "" ? await triarch(["--help"]) : helpOf(command);
     t.match(help, `Usage: triarch ${command}`);
     commands[command] = flagsOf(help);
   }
   const programs: Surface = {};
-  for (const name of Object.keys(third.programs)) {
+  for (const name of Object.keys(fourth.programs)) {
     programs[name] = flagsOf(await node([join(top, "dist", `${name}.js`), "--help"]));
   }
   for (const [version, released] of releases) {
@@ -48,6 +59,8 @@ t.test("every command and program keeps its flags", async (t) => {
 });
 
 const skip = await needsKubectl();
+/** From the first cluster, since they are the same on any. */
+let disruptiveFields: Surface | undefined;
 for (const [version, released] of releases) {
   t.test(`data of ${version} opens, and JSON output keeps its fields`, { skip, timeout: 200_000 }, async (t) => {
     const cluster = await TestCluster.create({ runtime: "hollow", basePort: fixtureBasePort });
@@ -57,7 +70,8 @@ for (const [version, released] of releases) {
     await cluster.up();
     t.strictSame(await cluster.get("configmap", "kept"), released.configMap, "cluster.json, WAL and LevelDB");
     const fields = await jsonFields(triarch, cluster.dataDir, cluster.file("snapshot.db"));
-    t.strictSame(missingFrom(released.json, fields), []);
+    disruptiveFields ??= await disruptiveJsonFields(triarch, cluster.dataDir);
+    t.strictSame(missingFrom(released.json, { ...fields, ...disruptiveFields }), []);
 
     await writeFile(cluster.file("key"), fixtureKey, { mode: 0o600 });
     for (const source of [

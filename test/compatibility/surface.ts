@@ -1,6 +1,6 @@
 // Reads the public surface of a checkout as lists of names, so that a later one can be checked to contain it.
 import { createHash } from "node:crypto";
-import { globSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 
@@ -13,9 +13,16 @@ export const fixtureBasePort = 18_800;
 /** Encrypts the sealed fixture, which holds nothing secret. */
 export const fixtureKey = createHash("sha256").update("compatibility fixture").digest("hex");
 
-/** Package name to its exports. A name that is only a type is listed as `type Name`. */
+/** Whether its README says "The exports are internal" or "The package is internal". A release does not freeze them. */
+function isInternalPackage(folder: string): boolean {
+  const readme = join(folder, "README.md");
+  return existsSync(readme) && /\b(exports\s+are|package\s+is)\s+internal\b/.test(readFileSync(readme, "utf8"));
+}
+
+/** Package name to its exports, without the internal packages. A name that is only a type is listed as `type Name`. */
 export function packageExports(checkout: string): Surface {
   const entries = globSync(join(checkout, "{libs,libs/*,apps}/*/package.json"))
+    .filter((file) => !isInternalPackage(dirname(file)))
     .sort()
     .flatMap((file) => {
       const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports?: { ".": string } };
@@ -47,8 +54,8 @@ export function flagsOf(help: string): string[] {
   );
 }
 
-/** The fields that commands print with `-o json`, from a running cluster. It ends with a leader-kill drill. */
-export async function jsonFields(triarch: Run, dataDir: string, snapshot: string): Promise<Surface> {
+/** The fields that commands print with `-o json`, from a running cluster. */
+export function jsonFields(triarch: Run, dataDir: string, snapshot: string): Promise<Surface> {
   const cluster = ["--data-dir", dataDir];
   const commands = {
     status: cluster,
@@ -57,9 +64,17 @@ export async function jsonFields(triarch: Run, dataDir: string, snapshot: string
     "snapshot schedule": cluster,
     "snapshot list": [...cluster, "--directory", dirname(snapshot)],
     "wal verify": [join(dataDir, "m1")],
-    "move-leader": cluster,
-    "drill run leader-kill": cluster,
   };
+  return printedFields(triarch, commands);
+}
+
+/** The same for the commands that take long, and whose output has nothing of the stored data. */
+export function disruptiveJsonFields(triarch: Run, dataDir: string): Promise<Surface> {
+  const cluster = ["--data-dir", dataDir];
+  return printedFields(triarch, { "move-leader": cluster, "drill run leader-kill": cluster });
+}
+
+async function printedFields(triarch: Run, commands: Readonly<Record<string, readonly string[]>>): Promise<Surface> {
   const surface: Surface = {};
   for (const [command, args] of Object.entries(commands)) {
     const output: unknown = JSON.parse(await triarch([...command.split(" "), ...args, "-o", "json"]));

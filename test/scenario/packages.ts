@@ -9,8 +9,8 @@ import { stage, top } from "../../tools/package/stage.ts";
 import { laterVersion } from "../hosts/installation.ts";
 import { installRelease } from "../hosts/release-checkout.ts";
 
-/** 0.3.0. */
-const releaseCommit = "08526e20";
+/** 0.4.0. */
+const releaseCommit = "f4222c50";
 const releaseFolder = join(process.env["TRIARCH_RELEASES"] ?? join(top, ".cache/releases"), releaseCommit);
 const architecture = process.arch === "arm64" ? "arm64" : "x64";
 

@@ -43,7 +43,7 @@ export async function runScenario(
     await checkAddresses(site);
     await checkSettings(site);
     await checkShop(site);
-    if (site.hasFailover) await checkQueue(site);
+    if (site.topology.failover) await checkQueue(site);
     await checkPool(site, cloud);
     await checkDrill(site);
     for (const server of site.servers)

@@ -33,7 +33,7 @@ export class WriterChecker {
   }
 
   async during<T>(steps: readonly Step[], run: () => Promise<T>): Promise<T> {
-    if (!this.#site.hasFailover) return run();
+    if (!this.#site.topology.failover) return run();
     const lapsesBefore = await this.#lapses();
     let isOver = false;
     const watch = async (): Promise<void> => {

@@ -17,7 +17,7 @@ export async function setUp(site: Site): Promise<void> {
     "--cluster-init",
     `--virtual-ip=${world.virtualIp}`,
     "--server-replace-after=30s",
-    ...(site.hasFailover ? ["--node-failover=10s"] : []),
+    ...(site.topology.failover ? ["--node-failover=10s"] : []),
     ...site.serverFlags,
   );
   model.clusterId = (await first.status()).clusterId;
@@ -29,7 +29,7 @@ export async function setUp(site: Site): Promise<void> {
     await scheduleDrill(site);
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
-    if (site.hasFailover) await deployQueue(site);
+    if (site.topology.failover) await deployQueue(site);
   });
   if (topology.backups === "default") return;
   model.policy = { ...model.policy, to: topology.backups };

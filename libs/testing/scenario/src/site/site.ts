@@ -72,11 +72,6 @@ export class Site implements Surroundings {
     );
   }
 
-  /** The last release does not have it. */
-  get hasFailover(): boolean {
-    return this.topology.failover && this.topology.version !== "released";
-  }
-
   get agent(): Host {
     return this.named("a1");
   }

@@ -17,7 +17,7 @@ export const lostMachine = {
       const [node = target.name] = [...cloud.machines].find(([, machine]) => machine === target) ?? [];
       const { failuresTolerated, nodes } = await site.server.status();
       const isSurvivable = nodes.length > 1 && (target.role === "agent" || (failuresTolerated ?? 0) > 0);
-      const isOn = site.hasFailover && (site.model.settings.get("node-failover") ?? "10s") === "10s";
+      const isOn = site.topology.failover && (site.model.settings.get("node-failover") ?? "10s") === "10s";
       site.impaired.add(target);
       const undo = await target.machine.inject({ kind: by });
       await site.time.sleep(moveSecondsMax);
