@@ -79,3 +79,18 @@ t.test("a server that is shut out by other CAs names them, whatever its state", 
   ])
     t.match(state, { kind: "blocked", message: "other CAs", remedy: "--rejoin --join https://192.0.2.1:6443 --token" });
 });
+
+t.test("a host waits for an address that a setting names, and follows a detected one", async (t) => {
+  const { address } = second.desired;
+  const gone = { hasAddress: false, detectedAddress: "10.0.0.7" };
+  t.match(planOf({}, gone).actions, [{ change: { address: { current: "10.0.0.7" } } }]);
+  t.match(planOf({}, { addressDevice: "wg0" }).actions, [{ change: { address: { device: "wg0" } } }]);
+  for (const name of ["advertise-address", "bind-address"]) {
+    const settings = { values: { [name]: address.current } };
+    const { actions, state } = planOf({ settings }, gone);
+    t.same(actions, [], name);
+    t.match(state, { kind: "blocked", remedy: "`triarch server --advertise-address IP`" });
+    const moved = planOf({ settings, address: { ...address, requested: "10.0.0.9" } }, gone);
+    t.match(moved.actions, [{ change: { address: { current: "10.0.0.9" } } }]);
+  }
+});

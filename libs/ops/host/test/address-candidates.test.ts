@@ -1,5 +1,5 @@
 import t from "tap";
-import { addressCandidates } from "../src/machine/address-candidates.ts";
+import { addressCandidates, successorOf } from "../src/machine/address-candidates.ts";
 
 const zeros = "0".repeat(32);
 const route6 = (name: string, metric: string): string =>
@@ -21,4 +21,19 @@ t.test("without a default route, every plausible address is a candidate", async 
   t.same(addressCandidates({ ...unrouted, interfaces }), ["fd00::1"]);
   const several = { ...interfaces, eth1: having("192.0.2.1", "192.0.2.2") };
   t.same(addressCandidates({ ...unrouted, interfaces: several }), ["192.0.2.1", "192.0.2.2"]);
+});
+
+t.test("a lost address is followed only on its interface, and never into a public range", async (t) => {
+  const successor = (address: string, ...eth1: string[]) => {
+    const interfaces = { eth0: having("10.9.0.2"), eth1: having(...eth1) };
+    return successorOf({ ...unrouted, routes: "eth0\t00000000\t01\n", interfaces }, { address, device: "eth1" });
+  };
+  t.equal(successor("10.0.0.2", "10.0.0.7", "203.0.113.2", "fd00::1"), "10.0.0.7");
+  t.equal(successor("203.0.113.1", "203.0.113.2"), "203.0.113.2");
+  t.equal(successor("fd00::1", "fe80::1", "fd00::2", "10.0.0.7"), "fd00::2");
+  t.equal(successor("10.0.0.2"), undefined, "another interface");
+  t.equal(successor("10.0.0.2", "203.0.113.2"), undefined, "public");
+  t.equal(successor("fd00::1", "2001:db8::1"), undefined, "public IPv6");
+  t.equal(successor("203.0.113.1", "169.254.3.3"), undefined, "no lease yet");
+  t.equal(successor("10.0.0.2", "10.0.0.7", "10.0.0.8"), undefined, "ambiguous");
 });

@@ -3,6 +3,7 @@ import type { DesiredHost } from "../model/desired.ts";
 import { addressOf, type ServerEndpoint } from "../model/endpoint.ts";
 import { isStarted, type Peer } from "../model/observed.ts";
 import { blocked, recording, refused, type HostPlan, type HostView } from "../model/plan.ts";
+import { setting } from "../settings/settings.ts";
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
 
 const formerAddressesMax = 8;
@@ -38,17 +39,28 @@ export function planAddress({ desired, observed }: HostView): HostPlan | undefin
   const { address } = desired;
   if (observed.peers === undefined) return undefined; // The original may still run at the old address.
   const isGone = address.isLocal && !observed.hasAddress;
-  const next = address.requested ?? (isGone ? observed.detectedAddress : undefined);
+  const next = address.requested ?? (isGone && !isChosen(desired) ? observed.detectedAddress : undefined);
   if (next !== undefined) {
     const former = [address.current, ...address.former].slice(0, formerAddressesMax);
-    const moved = { current: next, moves: address.moves + 1, isLocal: address.requested === undefined, former };
+    const place = address.requested === undefined ? { isLocal: true, device: address.device } : { isLocal: false };
+    const moved = { current: next, moves: address.moves + 1, ...place, former };
     return recording({ address: moved }, `moved from ${address.current} to ${next}`);
   }
   if (isGone) {
-    const remedy = `if it has changed, run \`triarch ${desired.role} --advertise-address IP\` with the new one`;
+    const remedy = `bring it back, or move this host: stop it, and run \`triarch ${desired.role} --advertise-address IP\``;
     return blocked("hostCheckFailed", `${address.current} is no longer an address of this machine`, remedy);
   }
-  return observed.hasAddress && !address.isLocal ? recording({ address: { ...address, isLocal: true } }) : undefined;
+  const device = observed.addressDevice ?? address.device;
+  const isRecorded = !observed.hasAddress || (address.isLocal && device === address.device);
+  return isRecorded ? undefined : recording({ address: { ...address, isLocal: true, device } });
+}
+
+/**
+ * Whether a setting names the address. Releases up to 0.4.0 also stored a detected one as `advertise-address`, and
+ * nothing tells the two apart, so such a host waits too.
+ */
+function isChosen({ address, settings: { values } }: DesiredHost): boolean {
+  return [setting(values, "advertise-address"), setting(values, "bind-address")].includes(address.current);
 }
 
 /**

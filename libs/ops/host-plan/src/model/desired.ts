@@ -37,6 +37,8 @@ export interface HostAddress {
   readonly moves: number;
   /** It has been seen on an interface of the machine. One behind NAT never is, and is never given up. */
   readonly isLocal: boolean;
+  /** The interface on which it was last seen. */
+  readonly device?: string | undefined;
   /** From `--advertise-address`, until the host has moved there. */
   readonly requested?: string | undefined;
   /** Earlier addresses, which a configuration file may still name. */

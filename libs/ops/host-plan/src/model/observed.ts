@@ -8,7 +8,9 @@ export interface ObservedHost {
   /** Distinguishes this run of the supervisor from a copy of its data directory. */
   readonly runId: string;
   readonly hasAddress: boolean;
-  /** The address that a new host on this machine would choose. Only looked for when the current one is gone. */
+  /** The interface that has the address. */
+  readonly addressDevice?: string | undefined;
+  /** The address that has taken the place of the current one on its interface. Only looked for when that is gone. */
   readonly detectedAddress: string | undefined;
   /** The period in which all certificates are valid. Undefined: one is missing, lacks a name, or a kubeconfig is stale. */
   readonly credentials: CredentialPeriod | undefined;

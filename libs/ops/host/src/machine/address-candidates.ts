@@ -1,6 +1,6 @@
 // Which of a machine's addresses other hosts should use.
 import type { NetworkInterfaceInfo } from "node:os";
-import { canonicalAddress } from "@triarch/apimachinery";
+import { canonicalAddress, containsAddress } from "@triarch/apimachinery";
 
 export interface NetworkState {
   readonly interfaces: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, "address" | "family" | "internal">[]>;
@@ -12,6 +12,11 @@ export interface NetworkState {
 
 /** IFA_F_TEMPORARY, IFA_F_DADFAILED and IFA_F_DEPRECATED: such an address is about to go away. */
 const transientFlags = 0x01 | 0x08 | 0x20;
+
+/** Private, shared (as VPNs use them) and loopback ranges. */
+const privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "fc00::/7"];
+/** An interface gives itself such an address while DHCP does not respond. */
+const linkLocalRange = "169.254.0.0/16";
 
 /** One address if a default route decides; otherwise all that could be meant. */
 export function addressCandidates({ interfaces, routes, routes6, addresses6 }: NetworkState): readonly string[] {
@@ -27,6 +32,29 @@ export function addressCandidates({ interfaces, routes, routes6, addresses6 }: N
   const physical = usable.filter(({ name }) => !/^(docker|br-|cni|tri)/.test(name));
   const ipv4 = physical.filter(({ family }) => family === "IPv4");
   return (ipv4.length > 0 ? ipv4 : physical).map(({ address }) => address);
+}
+
+export function deviceOf({ interfaces }: Pick<NetworkState, "interfaces">, address: string): string | undefined {
+  const wanted = canonicalAddress(address);
+  return Object.keys(interfaces).find((name) => interfaces[name]?.some((info) => info.address === wanted));
+}
+
+/**
+ * The address that DHCP has put in the place of a lost one: the only one of its family on the same interface. A public
+ * address never follows a private one, because the host would open its ports there.
+ */
+export function successorOf(
+  { interfaces, addresses6 }: NetworkState,
+  lost: { readonly address: string; readonly device: string },
+): string | undefined {
+  const isPrivate = (address: string): boolean => privateRanges.some((range) => containsAddress(range, address));
+  const family = lost.address.includes(":") ? "IPv6" : "IPv4";
+  const sameFamily = interfaces[lost.device]?.filter(
+    (info) => info.family === family && !containsAddress(linkLocalRange, info.address),
+  );
+  const candidates = addressCandidates({ interfaces: { device: sameFamily }, routes: "", routes6: "", addresses6 });
+  const allowed = candidates.filter((address) => isPrivate(address) || !isPrivate(lost.address));
+  return allowed.length === 1 ? allowed[0] : undefined;
 }
 
 /** The interface of the default route with the lowest metric. The kernel lists unreachable routes on `lo`. */

@@ -7,7 +7,7 @@ import { setting } from "@triarch/host-plan";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { addressCandidates } from "./address-candidates.ts";
+import { addressCandidates, type NetworkState } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkCriRuntime } from "./cri-checks.ts";
 import { checkDockerEngine, checkPackages, checkRouteToPods } from "./worker-checks.ts";
@@ -167,8 +167,8 @@ async function checkDisk(platform: Platform, folder: string): Promise<Check> {
   );
 }
 
-/** The address of the interface with the default route, else the only address. IPv4 is preferred. */
-export async function detectAddress(platform: Platform, virtualIp?: string): Promise<string> {
+/** @param virtualIp is left out, because it is not this machine's own */
+export async function readNetworkState(platform: Platform, virtualIp?: string): Promise<NetworkState> {
   const read = (name: string): Promise<string> => platform.files.readFile(`/proc/net/${name}`, "utf8").catch(() => "");
   const [routes, routes6, addresses6] = await Promise.all([read("route"), read("ipv6_route"), read("if_inet6")]);
   const interfaces = Object.fromEntries(
@@ -177,7 +177,12 @@ export async function detectAddress(platform: Platform, virtualIp?: string): Pro
       infos?.filter(({ address }) => address !== virtualIp),
     ]),
   );
-  const candidates = addressCandidates({ interfaces, routes, routes6, addresses6 });
+  return { interfaces, routes, routes6, addresses6 };
+}
+
+/** The address of the interface with the default route, else the only address. IPv4 is preferred. */
+export async function detectAddress(platform: Platform, virtualIp?: string): Promise<string> {
+  const candidates = addressCandidates(await readNetworkState(platform, virtualIp));
   if (candidates[0] !== undefined && candidates.length === 1) return candidates[0];
   const message = `cannot choose this host's address (found: ${candidates.join(", ") || "none"})`;
   throw new OperationError("hostCheckFailed", message, { remedy: "pass --advertise-address" });

@@ -43,7 +43,7 @@ export interface HostInstallation {
 
 /** How a server or an agent deals with the other hosts. */
 export interface HostNetwork {
-  address(): Promise<Pick<ObservedHost, "hasAddress" | "detectedAddress">>;
+  address(): Promise<Pick<ObservedHost, "hasAddress" | "addressDevice" | "detectedAddress">>;
   /** @param own this host's report to them */
   exchange(own: HostReport | undefined): Promise<PeerNews>;
   portState(): Promise<GroupState>;

@@ -193,7 +193,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
     });
   }
   const { given, requested } = await withoutAddress(host.platform, spec, options.settings);
-  const settings = mergeSettings({ ...spec.settings, name: spec.name, "advertise-address": spec.address }, given);
+  const settings = mergeSettings({ ...spec.settings, name: spec.name }, given);
   const supervisor = new SupervisorClient(paths, { platform: host.platform });
   if ((await supervisor.status()) !== undefined)
     throw new OperationError("alreadyRunning", `the ${spec.role} in ${paths.root} is already running`, {
@@ -236,7 +236,10 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   return host;
 }
 
-/** A new address is not a setting but a move. A configuration file may still name an address that the host has left. */
+/**
+ * A new address is not a setting but a move: the setting names the current address, which marks it as chosen, and
+ * follows the move. A configuration file may still name an address that the host has left.
+ */
 async function withoutAddress(
   platform: Platform,
   spec: HostSpec,
@@ -244,8 +247,9 @@ async function withoutAddress(
 ): Promise<{ given: Settings; requested: string | undefined }> {
   const isLeft = async (address: string) =>
     spec.addressHistory?.former.includes(address) === true && !(await isOwnAddress(platform, address));
-  const { "advertise-address": _advertised, "bind-address": bind, ...rest } = settings;
+  const { "advertise-address": advertised, "bind-address": bind, ...others } = settings;
   const address = setting(settings, "advertise-address");
+  const rest = advertised === undefined ? others : { ...others, "advertise-address": address && spec.address };
   const requested = address === "" || address === spec.address || (await isLeft(address)) ? undefined : address;
   return {
     given: bind === undefined || (await isLeft(String(bind))) ? rest : { ...rest, "bind-address": bind },

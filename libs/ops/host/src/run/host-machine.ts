@@ -2,7 +2,8 @@
 import { readTls, withHostChange } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
-import { detectAddress, isOwnAddress } from "../machine/checks.ts";
+import { deviceOf, successorOf } from "../machine/address-candidates.ts";
+import { isOwnAddress, readNetworkState } from "../machine/checks.ts";
 import type { HostInstallation, Machine } from "../machine/machine.ts";
 import { callPeer, type FilesMessage } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
@@ -34,15 +35,7 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
     renewCertificates: (options) => host.renewCertificates(options),
     writeFiles: () => host.writeFiles(),
     network: {
-      address: async () => {
-        const hasAddress = await isOwnAddress(host.platform, host.spec.address);
-        const isGone = !hasAddress && host.spec.addressHistory?.isLocal === true;
-        const virtualIp = setting(host.spec.settings, "virtual-ip");
-        return {
-          hasAddress,
-          detectedAddress: isGone ? await detectAddress(host.platform, virtualIp).catch(() => undefined) : undefined,
-        };
-      },
+      address: () => observeAddress(host),
       exchange: (own) => exchange.exchange(own),
       portState: () => port.state(),
       openPort: () => port.open(),
@@ -64,6 +57,18 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
       },
     },
   };
+}
+
+async function observeAddress({ platform, spec }: InstalledHost) {
+  const { address, addressHistory, settings } = spec;
+  if (await isOwnAddress(platform, address)) {
+    const addressDevice = deviceOf({ interfaces: platform.os.networkInterfaces() }, address);
+    return { hasAddress: true, addressDevice, detectedAddress: undefined };
+  }
+  const device = addressHistory?.device;
+  if (device === undefined) return { hasAddress: false, detectedAddress: undefined };
+  const network = await readNetworkState(platform, setting(settings, "virtual-ip"));
+  return { hasAddress: false, detectedAddress: successorOf(network, { address, device }) };
 }
 
 /** @throws OperationError "notFound" if every server responds and none has it */
