@@ -22,6 +22,7 @@ export interface Survivor extends ServerEndpoint {
   /** The cluster's members, according to this store. */
   readonly members: readonly StoreMember[];
   readonly damage: readonly string[];
+  readonly isReverted?: boolean;
 }
 
 export interface Survey {
@@ -106,10 +107,14 @@ async function queryMember(
   return { ...server, term, index, commitIndex: index, revision, members: list.members, damage: [] };
 }
 
-type Position = Pick<Survivor, "term" | "index" | "commitIndex" | "damage">;
+type Position = Pick<Survivor, "term" | "index" | "commitIndex" | "damage" | "isReverted">;
 
-/** Newest first. Known committed entries decide; otherwise Raft's up-to-date rule (§5.4.1); then the least damage. */
+/**
+ * Newest first. A reverted store comes last, however far it has advanced since. Known committed entries decide next;
+ * otherwise Raft's up-to-date rule (§5.4.1); then the least damage.
+ */
 function byRecency(left: Position, right: Position): number {
+  if (left.isReverted !== right.isReverted) return left.isReverted === true ? 1 : -1;
   if (left.commitIndex > right.index) return -1;
   if (right.commitIndex > left.index) return 1;
   return right.term - left.term || right.index - left.index || left.damage.length - right.damage.length;

@@ -51,3 +51,4 @@ export { parseAutoCompaction } from "./server/auto-compaction.ts";
 export type { AutoCompactionPolicy } from "./server/auto-compaction.ts";
 export * from "./compat/backups.ts";
 export * from "./compat/sealed-snapshots.ts";
+export { describeAbandoned, readAbandonedMark, type AbandonedMark } from "./members/abandoned-mark.ts";

@@ -1,6 +1,7 @@
 import { seededRng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { startRaftNode, type RaftNode } from "@triarch/raft-node";
+import { AbandonedLogError, startRaftNode, type RaftNode } from "@triarch/raft-node";
+import { abandonedError, unknownWitness, writeAbandonedMark } from "./members/abandoned-mark.ts";
 import type { Identity } from "./members/identity.ts";
 import type { Local } from "./open-local.ts";
 import type { MemberDataDir } from "./server/data-dir.ts";
@@ -25,6 +26,12 @@ export function startNode(
     // A member that has not started yet has no name in the log.
     const name = known?.name === "" ? initial.get(id)?.name : known?.name;
     return options.movedPeerUrl?.(id) ?? peerUrlOf?.(name ?? "") ?? known?.peerUrls[0];
+  };
+  const onFatal = (error: Error): void => {
+    if (!(error instanceof AbandonedLogError)) return fatal(error);
+    const mark = { cause: error.kind, witness: membership.get(error.witness)?.name || unknownWitness };
+    const exit = (): void => fatal(abandonedError(options.dataDir, mark, error));
+    writeAbandonedMark(platform, options.dataDir, mark).then(exit, exit);
   };
   const startRaft = options.startRaft ?? ((options) => startRaftNode(options, { platform }));
   const metrics = options.registry && raftMetrics(options.registry);
@@ -58,7 +65,7 @@ export function startNode(
         metrics?.logWrite(ms);
       },
     },
-    onFatal: fatal,
+    onFatal,
     onQuorumContact: options.onQuorumContact,
     onQuestion: (_from, payload) => local.peerCalls.handle(payload),
     onProposalsRefused: (payloads, reason) => local.pending.dropped(payloads, reason),

@@ -4,6 +4,7 @@ import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft
 import type { Logger, Registry } from "@triarch/telemetry";
 import type { TokenOptions } from "./auth/tokens.ts";
 import type { StartExtension } from "./extension/extension.ts";
+import { abandonedError, readAbandonedMark } from "./members/abandoned-mark.ts";
 import { identityOf, type Identity } from "./members/identity.ts";
 import type { InitialMember } from "./members/membership.ts";
 import { openLocal, type Local } from "./open-local.ts";
@@ -96,6 +97,8 @@ export interface RunningStore {
 export async function startStoreMember(platform: Platform, options: MemberOptions): Promise<RunningStore> {
   const identity = identityOf(options);
   const dir = memberDataDir(options.dataDir);
+  const abandoned = readAbandonedMark(options.dataDir, { platform });
+  if (abandoned !== undefined) throw abandonedError(options.dataDir, abandoned);
   await waitForDiskSpace(platform, options);
   const needed = await reseedNeeded(platform, dir);
   if (needed !== undefined) {

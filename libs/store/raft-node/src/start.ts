@@ -1,11 +1,12 @@
 import { join } from "node:path";
 import { assert } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { nodeWalDisk } from "@triarch/wal";
 import { defaultLimits } from "./limits.ts";
+import { MemberHistory } from "./history/member-history.ts";
 import { Driver } from "./node/driver.ts";
-import { recoverLog } from "./node/log-recovery.ts";
+import { recoverLog, type RecoveredLog } from "./node/log-recovery.ts";
 import type { RaftNode, RaftNodeOptions } from "./types.ts";
 
 /**
@@ -35,7 +36,7 @@ export async function startRaftNode(
     durableIndex: stateMachine.durableIndex(),
     logger: options.logger ?? silentLogger,
   });
-  const driver = new Driver(platform, options, log);
+  const driver = new Driver(platform, options, log, await openHistory(platform, options, log));
   try {
     await driver.start();
   } catch (error) {
@@ -43,4 +44,19 @@ export async function startRaftNode(
     throw error;
   }
   return driver;
+}
+
+/** An injected transport has no handshake in which to compare histories, and its member may have no directory. */
+async function openHistory(
+  platform: Platform,
+  { dir, transport, clock = platform.clock, logger = silentLogger }: RaftNodeOptions,
+  { storage, wal }: RecoveredLog,
+): Promise<MemberHistory | undefined> {
+  if (transport !== undefined) return undefined;
+  try {
+    return await MemberHistory.open(platform, { dir, clock, logger, storage });
+  } catch (error) {
+    await wal.close();
+    throw error;
+  }
 }

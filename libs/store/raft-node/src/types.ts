@@ -3,6 +3,7 @@ import type { Clock, Rng, Timers } from "@triarch/base";
 import type { ConfChange, ConfState, Entry, MemberId, ProgressStatus, Role } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
 import type { WalDisk } from "@triarch/wal";
+import type { TermSpan } from "./history/term-spans.ts";
 import type { CreatePeerTransport } from "./node/peer-transport.ts";
 
 /** Identifies a log entry. */
@@ -84,7 +85,7 @@ export interface RaftTiming {
 export interface RaftNodeOptions {
   readonly id: MemberId;
   readonly clusterId: bigint;
-  /** Holds `wal/` and, while a snapshot arrives, `incoming-snapshot`. Created if missing. */
+  /** Holds `wal/`, `history.json` and, while a snapshot arrives, `incoming-snapshot`. Created if missing. */
   readonly dir: string;
   /** The initial configuration, identical on every member. Used when there is no log yet, and for peer addresses. */
   readonly initialMembers: readonly InitialMember[];
@@ -118,7 +119,10 @@ export interface RaftNodeOptions {
   readonly rng: Rng;
   readonly logger?: Logger;
   readonly measures?: RaftMeasures;
-  /** Called once if the disk or the state machine fails. The node has stopped, and the process must exit. */
+  /**
+   * Called once if the disk or the state machine fails, or with an `AbandonedLogError`. The node has stopped, and the
+   * process must exit.
+   */
   readonly onFatal: (error: Error) => void;
   /**
    * Called about once per heartbeat while this member has applied all that it knows to be committed, and hears from its
@@ -184,6 +188,8 @@ export interface RaftNodeStatus extends LogPosition {
   readonly confState: ConfState;
   /** Empty unless this member is the leader. */
   readonly progress: readonly ProgressStatus[];
+  /** The latest terms of the applied log. Absent with an injected transport. */
+  readonly termSpans?: readonly TermSpan[] | undefined;
   readonly peers: readonly { readonly id: MemberId; readonly link: PeerLinkState; readonly lastRefusal: string }[];
 }
 
@@ -240,5 +246,19 @@ export class RaftNodeError extends Error {
   constructor(failure: RaftNodeFailure, text: string, options?: ErrorOptions) {
     super(`raft node: ${failure}: ${text}`, options);
     this.failure = failure;
+  }
+}
+
+/** This member's log is not, or may not be, part of the cluster's history. It must never start again under its id. */
+export class AbandonedLogError extends RaftNodeError {
+  readonly kind: "reverted" | "diverged";
+  /** The peer that had the evidence. */
+  readonly witness: MemberId;
+
+  /** @param evidence completes the sentence "member ID ..." */
+  constructor(kind: "reverted" | "diverged", witness: MemberId, evidence: string) {
+    super("lostLog", `member ${witness.toString(16)} ${evidence}`);
+    this.kind = kind;
+    this.witness = witness;
   }
 }

@@ -1,6 +1,6 @@
 // Inspects a member's folder and its owner tag, and moves the folder aside. It may be a mount point or a link.
 import { dirname, join } from "node:path";
-import { memberDataDir } from "@triarch/etcd-server";
+import { describeAbandoned, memberDataDir, readAbandonedMark } from "@triarch/etcd-server";
 import { writePrivateFile } from "@triarch/pki";
 import type { ObservedStore, StoreTag } from "@triarch/host-plan";
 import { isCode, OperationError } from "@triarch/operation";
@@ -11,7 +11,9 @@ const tagFile = (dataDir: string): string => join(memberDataDir(dataDir).root, "
 /** Synchronous, so that the supervisor can call it between an exit and the restart. @throws if the disk fails */
 export function observeStore(dataDir: string, { platform = systemPlatform }: OnPlatform = {}): ObservedStore {
   const { log, database, ready, reseedMark } = memberDataDir(dataDir);
+  const mark = readAbandonedMark(dataDir, { platform });
   return {
+    ...(mark && { abandoned: { ...mark, finding: describeAbandoned(mark) } }),
     isUnreachable: isLink(platform, dataDir) && !platform.files.existsSync(dataDir),
     tag: unlessMissing(() => parseTag(platform.files.readFileSync(tagFile(dataDir), "utf8"), dataDir)),
     hasLog: (unlessMissing(() => platform.files.readdirSync(log)) ?? []).length > 0,

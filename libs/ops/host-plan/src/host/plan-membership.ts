@@ -11,7 +11,7 @@ export function storeOwner({ storeId, id }: Pick<ActiveMembership, "storeId" | "
 
 /** Whether the store on disk is the member's own, and whole. The supervisor checks this again before each restart. */
 export function mayRunMaster({ membership }: Pick<DesiredHost, "membership">, store: ObservedStore): boolean {
-  if (membership.kind !== "member") return false;
+  if (membership.kind !== "member" || store.abandoned !== undefined) return false;
   if (store.tag === undefined) return membership.store === "untagged" && (store.hasDatabase || store.hasLog);
   if (store.tag.owner !== storeOwner(membership)) return false;
   if (membership.store === "started" && store.tag.phase !== "started") return false;
@@ -82,10 +82,14 @@ function planRemoved({ name, isFirstJoin }: DesiredHost, membership: ActiveMembe
 function planLostStore(view: HostView, { id, storeId, staysLearner }: ActiveMembership): HostPlan {
   const { name, servers } = view.desired;
   const { store } = view.observed;
-  const cause = `the store of ${name} ${store.tag === undefined && !isEmpty(store) ? "is not the one that it last used" : describeLoss(store, `${storeId}/${id}`)}`;
+  const cause = `the store of ${name} ${describeLoss(store, `${storeId}/${id}`)}`;
   if (ownQuorum(view) !== undefined) {
     const membership = { kind: "joining", replaces: { id, storeId }, staysLearner } as const;
     return recording({ membership }, `${cause}; rejoining as a new member`);
+  }
+  if (store.abandoned !== undefined) {
+    const message = `${cause}, and the other servers have no quorum to copy it from`;
+    return planOtherCas(view) ?? blocked("noQuorum", message, recoveryRemedy(store.abandoned));
   }
   if (servers.length === 1 && servers[0]?.name === name) {
     const remedy = "mount its disk if it has one, or restore a snapshot with `triarch snapshot restore FILE`";
@@ -99,7 +103,17 @@ function planLostStore(view: HostView, { id, storeId, staysLearner }: ActiveMemb
   );
 }
 
-function describeLoss({ tag }: ObservedStore, owner: string): string {
+/** Either history may have acknowledged writes, so the operator chooses. */
+function recoveryRemedy({ cause, witness }: NonNullable<ObservedStore["abandoned"]>): string {
+  const where =
+    cause === "reverted" ? `on a server that was not reverted, such as ${witness}` : "on the server to keep";
+  return `start the other servers; if they are running, run \`triarch recover\` ${where}, and the others keep their stores aside and rejoin`;
+}
+
+function describeLoss(store: ObservedStore, owner: string): string {
+  const { tag, abandoned } = store;
+  if (abandoned !== undefined) return abandoned.finding;
+  if (tag === undefined && !isEmpty(store)) return "is not the one that it last used";
   return tag === undefined || tag.owner === owner ? "is missing" : "belongs to another member";
 }
 

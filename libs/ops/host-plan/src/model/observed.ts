@@ -58,6 +58,8 @@ export interface ObservedStore {
   readonly tag: StoreTag | undefined;
   readonly hasLog: boolean;
   readonly hasDatabase: boolean;
+  /** The member has stopped for good, on evidence from the server `witness`. `finding` completes "the store ...". */
+  readonly abandoned?: { readonly cause: "reverted" | "diverged"; readonly witness: string; readonly finding: string };
 }
 
 /** A file in the store that identifies its owner and records which data must be present. */

@@ -13,6 +13,8 @@ export interface MemberDataDir {
   readonly damaged: string;
   /** Marks the database for replacement by a peer's snapshot at the next start. */
   readonly reseedMark: string;
+  /** Keeps a member whose disk was reverted from starting. */
+  readonly abandonedMark: string;
   /** The saved progress of periodic compaction. */
   readonly compactionProgress: string;
   /** The plaintext of a backup while it is verified and encrypted. */
@@ -29,6 +31,7 @@ export function memberDataDir(dataDir: string): MemberDataDir {
     ready: join(root, "db.ready"),
     damaged: join(root, "db.damaged"),
     reseedMark: join(root, "reseed.json"),
+    abandonedMark: join(root, "abandoned.json"),
     compactionProgress: join(root, "compaction.json"),
     backupScratch: join(root, "backup.scratch"),
     log: join(root, "wal"),

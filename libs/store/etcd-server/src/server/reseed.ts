@@ -12,6 +12,7 @@ import { RaftNodeError, reseedStateMachine, type PeerTls } from "@triarch/raft-n
 import { LevelStoreError, openLevelStore } from "@triarch/store-level";
 import type { Logger } from "@triarch/telemetry";
 import type { MemberDataDir } from "./data-dir.ts";
+import { writeMarkFile } from "./mark-file.ts";
 import { progressLog } from "./progress-log.ts";
 import { receiveState } from "./state-stream.ts";
 
@@ -25,21 +26,8 @@ export interface ReseedMark {
 }
 
 /** Call before the process exits. The marker is durable when this resolves. */
-export async function writeReseedMark(platform: Platform, dir: MemberDataDir, mark: ReseedMark): Promise<void> {
-  const file = await platform.files.open(`${dir.reseedMark}.new`, "w", 0o600);
-  try {
-    await file.writeFile(JSON.stringify(mark));
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await platform.files.rename(`${dir.reseedMark}.new`, dir.reseedMark);
-  const folder = await platform.files.open(dir.root, "r");
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
+export function writeReseedMark(platform: Platform, dir: MemberDataDir, mark: ReseedMark): Promise<void> {
+  return writeMarkFile(platform, dir.reseedMark, mark);
 }
 
 /** @returns the reason to reseed without opening the database, or undefined if the database may be intact */

@@ -11,6 +11,7 @@ import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platfor
 import type { Entry } from "@triarch/raft";
 import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level";
 import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal";
+import { describeAbandoned, readAbandonedMark } from "../members/abandoned-mark.ts";
 import { applyMemberChange, loggedChangeOf } from "../members/member-changes.ts";
 import { Membership } from "../members/membership.ts";
 import { applyRequest, type ReplicatedState } from "../server/applier.ts";
@@ -33,6 +34,8 @@ export interface SalvagedMember {
   readonly members: readonly StoreMember[];
   /** Empty if the member can start from its files. */
   readonly damage: readonly string[];
+  /** A peer has seen the member in a later state. */
+  readonly isReverted?: boolean;
 }
 
 /**
@@ -62,6 +65,8 @@ export async function salvageMember(
   const { entries, commitIndex, damage } = await readTail(platform, original.log, applied);
   if (hole !== undefined) damage.push(`LevelDB log ${hole.name} is damaged at byte ${hole.offset}`);
   if (platform.files.existsSync(original.reseedMark)) damage.push("the member had marked its database as corrupt");
+  const abandoned = readAbandonedMark(options.dataDir, { platform });
+  if (abandoned !== undefined) damage.push(`it ${describeAbandoned(abandoned)}`);
   const { index, term } = entries.at(-1) ?? applied;
   if (index === 0 && hole !== undefined) throw new Error(damage.join("; "));
   const rows = entries.flatMap((entry) => rowsOf(state, entry));
@@ -78,7 +83,9 @@ export async function salvageMember(
     const { chunks } = await snapshotFile(database.level.snapshot(), { revision, confState, pause });
     await platform.files.writeFile(options.output, chunks, { mode: 0o600 });
   }
-  return { index, term, commitIndex: Math.min(index, commitIndex), revision, members: state.membership.list(), damage };
+  const salvaged = { index, term, commitIndex: Math.min(index, commitIndex), revision };
+  const reverted = abandoned?.cause === "reverted" && { isReverted: true };
+  return { ...salvaged, members: state.membership.list(), damage, ...reverted };
 }
 
 /** Copies a LevelDB directory. LOCK is skipped, because closing it would release this process's lock. */

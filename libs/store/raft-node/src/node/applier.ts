@@ -3,12 +3,14 @@ import { assertDefined } from "@triarch/base";
 import { decodeConfChange } from "@triarch/raft";
 import type { ConfChange, ConfState, Entry, RawNode } from "@triarch/raft";
 import type { Logger } from "@triarch/telemetry";
+import type { MemberHistory } from "../history/member-history.ts";
 import type { LogPosition, StateMachine } from "../types.ts";
 
 export class Applier {
   readonly #raw: RawNode;
   readonly #stateMachine: StateMachine;
   readonly #onConfState: (index: number, confState: ConfState) => void;
+  readonly #history: MemberHistory | undefined;
   readonly #logger: Logger;
   #applied: LogPosition;
   /** The state machine had already applied the entries up to this index when the process started. */
@@ -20,6 +22,7 @@ export class Applier {
     readonly applied: LogPosition;
     readonly skipTo: number;
     readonly onConfState: (index: number, confState: ConfState) => void;
+    readonly history: MemberHistory | undefined;
     readonly logger: Logger;
   }) {
     this.#raw = parts.raw;
@@ -27,6 +30,7 @@ export class Applier {
     this.#applied = parts.applied;
     this.#skipTo = parts.skipTo;
     this.#onConfState = parts.onConfState;
+    this.#history = parts.history;
     this.#logger = parts.logger;
   }
 
@@ -37,9 +41,11 @@ export class Applier {
   /** Resets the applied position after a snapshot has replaced the state machine. */
   restarted(position: LogPosition): void {
     this.#applied = position;
+    this.#history?.applied([position]);
   }
 
   apply(entries: readonly Entry[]): void {
+    this.#history?.applied(entries);
     let from = 0;
     entries.forEach((entry, i) => {
       if (entry.type === "normal") return;

@@ -11,6 +11,7 @@ import type { Platform } from "@triarch/platform";
 import type { ConfChange, ConfState, MemberId, Message, RawNode, Ready, Role } from "@triarch/raft";
 import { silentLogger } from "@triarch/telemetry";
 import type { Logger } from "@triarch/telemetry";
+import type { MemberHistory } from "../history/member-history.ts";
 import { defaultLimits, defaultTiming } from "../limits.ts";
 import type { ReceivedSnapshot } from "../transport/snapshot-spool.ts";
 import type { TransportHandlers } from "../transport/transport.ts";
@@ -34,6 +35,7 @@ import { QuorumContact } from "./quorum-contact.ts";
 import { openRawNode } from "./raw-node.ts";
 import { ReadRequests } from "./read-requests.ts";
 import { ReadyWork } from "./ready-work.ts";
+import { RevertGuard } from "./revert-guard.ts";
 
 export class Driver implements RaftNode {
   readonly #options: RaftNodeOptions;
@@ -56,6 +58,8 @@ export class Driver implements RaftNode {
   readonly #heartbeats: HeartbeatDelay | undefined;
   readonly #early: EarlyHeartbeats;
   readonly #notices: CommitNotices;
+  readonly #history: MemberHistory | undefined;
+  readonly #guard: RevertGuard;
   readonly #contact = new QuorumContact();
   readonly #leaderHandlers = new Set<(change: LeaderChange) => void>();
 
@@ -73,9 +77,10 @@ export class Driver implements RaftNode {
   #holdLogUntilMs = 0;
   #rejectedByCluster = false;
 
-  constructor(platform: Platform, options: RaftNodeOptions, log: RecoveredLog) {
+  constructor(platform: Platform, options: RaftNodeOptions, log: RecoveredLog, history: MemberHistory | undefined) {
     this.#options = options;
     this.#log = log;
+    this.#history = history;
     const limits = { ...defaultLimits, ...options.limits };
     const timing = (this.#timing = { ...defaultTiming, ...options.timing });
     const clock = (this.#clock = options.clock ?? platform.clock);
@@ -95,6 +100,7 @@ export class Driver implements RaftNode {
       stateMachine,
       applied: snapshot,
       skipTo: stateMachine.durableIndex(),
+      history,
       logger,
       onConfState: (index, confState) => {
         this.#retention.confChanged(index, confState);
@@ -123,7 +129,10 @@ export class Driver implements RaftNode {
       campaign: () => this.#step(() => this.#raw.campaign()),
     });
     this.#silence = new LeaderSilence(timing, clock);
-    const parts = { raw: this.#raw, limits, clock, timers, logger };
+    const onAbandoned = (error: Error): void => this.#fail(error);
+    this.#guard = new RevertGuard({ raw: this.#raw, clock, electionTimeoutMs: retryMs, onAbandoned });
+    const exchange = history && this.#guard.exchangeOf(history);
+    const parts = { raw: this.#raw, limits, clock, timers, logger, history: exchange };
     this.#transport = openTransport(platform, options, parts, this.#transportHandlers());
     this.#early = new EarlyHeartbeats(this.#raw, timing.electionTicks, (messages) =>
       this.#transport.send(messages, this.#term),
@@ -246,6 +255,7 @@ export class Driver implements RaftNode {
       isLearner: confState.learners.includes(id),
       confState,
       progress,
+      termSpans: this.#history?.spans,
       peers: this.#transport.links(),
     };
   }
@@ -268,11 +278,13 @@ export class Driver implements RaftNode {
     await this.#working;
     await this.#transport.close();
     await this.#retention.idle();
+    await this.#history?.close();
     await this.#log.wal.close();
   }
 
   #tick(): void {
     this.#reads.expire(this.#leader);
+    this.#history?.saveIfDue();
     this.#early.tick();
     this.#step(() => this.#raw.tick());
     if (this.#silence.tick() && this.#state === "running") this.#election.peerLost(this.#leader);
@@ -293,6 +305,7 @@ export class Driver implements RaftNode {
   #receive(messages: readonly Message[]): void {
     this.#step(() => {
       for (const message of messages) {
+        this.#guard.check(message);
         if (message.type === "MsgHeartbeat") this.#heartbeats?.received(message.from, this.#clock.monotonicMs());
         this.#contact.received(message);
         this.#silence.received(message);
@@ -377,6 +390,7 @@ export class Driver implements RaftNode {
     this.#role = role;
     if (!changed) return;
     this.#contact.reset();
+    this.#guard.leaderChanged(leader);
     this.#silence.follow(role === "leader" ? 0n : leader, this.#term);
     this.#notices.finish();
     this.#reads.leaderChanged();

@@ -8,7 +8,7 @@ import type { PeerTransport } from "./peer-transport.ts";
 const firstLogTerm = 1;
 
 /** The node's options after defaults, and its Raft core. */
-interface NodeParts extends Pick<TransportOptions, "limits" | "clock" | "timers" | "logger"> {
+interface NodeParts extends Pick<TransportOptions, "limits" | "clock" | "timers" | "logger" | "history"> {
   readonly raw: RawNode;
 }
 

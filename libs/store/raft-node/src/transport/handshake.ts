@@ -6,6 +6,8 @@
 import { utf8, utf8Text, parseUntrustedJson } from "@triarch/base";
 import type { MemberId } from "@triarch/raft";
 import { DecodeError } from "../codec/varint.ts";
+import type { HistorySummary } from "../history/evidence.ts";
+import { parseSummary } from "../history/parse.ts";
 import { negotiateVersion, versionSkewMessage, type VersionRange } from "./protocol-version.ts";
 
 /**
@@ -25,6 +27,8 @@ export interface Identity {
 export interface Hello extends Identity, VersionRange {
   /** The member's log has never seen a leader. */
   readonly fresh?: boolean;
+  /** Absent before 0.5.0, and on temporary connections. */
+  readonly history?: HistorySummary | undefined;
   readonly to: MemberId;
   readonly kind: ConnectionKind;
 }
@@ -39,6 +43,18 @@ export interface HelloResponse extends Identity {
   readonly lostLog?: boolean;
   /** The responder's log has never seen a leader. */
   readonly fresh?: boolean;
+  /** Also present if it is the reason of the refusal. */
+  readonly history?: HistorySummary | undefined;
+}
+
+/** The transport's part in noticing reverted disks. No message passes between members before both have compared. */
+export interface HistoryExchange {
+  summaryFor(peer: MemberId): HistorySummary;
+  /** May stop this member. @returns an empty string to accept the peer */
+  rejectionReason(peer: MemberId, summary: HistorySummary): string;
+  /** The payload of a ping on a control connection. */
+  announcement(): Uint8Array;
+  heard(peer: MemberId, announcement: Uint8Array): void;
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
@@ -57,6 +73,7 @@ export function decodeHello(payload: Uint8Array): Hello {
     to: idOf(fields["to"]),
     kind: kind as ConnectionKind,
     ...flag(fields, "fresh"),
+    ...historyIn(fields),
   };
 }
 
@@ -73,6 +90,7 @@ export function decodeHelloResponse(payload: Uint8Array): HelloResponse {
     ...rest,
     refusal,
     ...flag(fields, "fresh"),
+    ...historyIn(fields),
     removed: isRefusal && fields["removed"] === true,
     ...(isRefusal ? flag(fields, "lostLog") : {}),
   };
@@ -104,6 +122,10 @@ export function rejectionReason(hello: Hello, own: Identity, removed: RemovedMem
 /** Copies a flag if it is true. An absent flag means false. */
 function flag<N extends string>(fields: Readonly<Record<string, unknown>>, name: N): { readonly [name in N]?: true } {
   return (fields[name] === true ? { [name]: true } : {}) as { readonly [name in N]?: true };
+}
+
+function historyIn({ history }: Readonly<Record<string, unknown>>): Pick<Hello, "history"> {
+  return history === undefined ? {} : { history: parseSummary(history) };
 }
 
 function identityText({ clusterId, memberId }: Identity): { clusterId: string; memberId: string } {

@@ -14,7 +14,7 @@ import { frame, FrameReader, frameTypes } from "./frames.ts";
 import type { Frame } from "./frames.ts";
 import { decodeHello, encodeHelloResponse, lostLogMessage, rejectionReason } from "./handshake.ts";
 import { negotiateVersion, supportedVersions } from "./protocol-version.ts";
-import type { Hello, Identity, RemovedMembers } from "./handshake.ts";
+import type { Hello, HistoryExchange, Identity, RemovedMembers } from "./handshake.ts";
 import { isOverdue, overBudget, type InboundProgress } from "./inbound-progress.ts";
 import { PeerRequestHandler } from "./peer-requests.ts";
 import { RejectionLog } from "./rejection-log.ts";
@@ -34,6 +34,7 @@ export interface InboundOptions {
   readonly removed: RemovedMembers;
   readonly isFresh: () => boolean;
   readonly hasStarted: (id: MemberId) => boolean;
+  readonly history?: HistoryExchange | undefined;
   /** Receives the messages of one socket read, after their sender and recipient have been validated. */
   readonly onMessages: (messages: readonly Message[]) => void;
   /** Called when a complete snapshot is at `spoolPath`. Resolves when Raft has installed or ignored it. */
@@ -196,6 +197,9 @@ export class InboundServer {
     let refusal = rejectionReason(hello, own, removed);
     const lostLog = refusal === "" && hello.fresh === true && this.#options.hasStarted(hello.memberId);
     if (lostLog) refusal = lostLogMessage(hello.memberId);
+    const history = refusal === "" ? this.#options.history?.summaryFor(hello.memberId) : undefined;
+    if (refusal === "" && hello.history !== undefined)
+      refusal = this.#options.history?.rejectionReason(hello.memberId, hello.history) ?? "";
     if (refusal === "" && hello.kind === "snapshot" && this.#spool !== undefined)
       refusal = "another snapshot is arriving";
     if (refusal === "" && hello.kind === "state" && this.#serving !== undefined)
@@ -206,6 +210,7 @@ export class InboundServer {
         version: negotiateVersion(hello) ?? supportedVersions.version,
         ...own,
         refusal,
+        history,
         removed: refusal !== "" && removed.has(hello.memberId),
         ...(lostLog ? { lostLog } : {}),
         ...(this.#options.isFresh() ? { fresh: true } : {}),
@@ -251,6 +256,7 @@ export class InboundServer {
       if (hello.kind !== "snapshot") messages.push(message);
       else this.#spoolOf(socket).begin(message);
     } else if (type === frameTypes.ping) {
+      this.#options.history?.heard(hello.memberId, bytes.subarray(start, end));
       socket.write(frame(frameTypes.pong, emptyBytes));
     } else if (type === frameTypes.request && hello.kind === "bulk") {
       this.#requestHandlerOf(socket, hello.memberId).receive(bytes.subarray(start, end));

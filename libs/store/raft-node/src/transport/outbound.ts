@@ -16,7 +16,7 @@ import type { PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, FrameReader, frameTypes } from "./frames.ts";
 import { decodeHelloResponse, encodeHello, lostLogMessage } from "./handshake.ts";
 import { negotiateVersion, supportedVersions, versionSkewMessage } from "./protocol-version.ts";
-import type { ConnectionKind, Identity } from "./handshake.ts";
+import type { ConnectionKind, HistoryExchange, Identity } from "./handshake.ts";
 import { dial } from "./sockets.ts";
 
 export interface OutboundOptions {
@@ -34,6 +34,7 @@ export interface OutboundOptions {
   readonly onReply: (reply: Uint8Array) => void;
   readonly isFresh: () => boolean;
   readonly hasStarted: (id: MemberId) => boolean;
+  readonly history?: HistoryExchange | undefined;
   /** Called when the peer has permanently rejected this member. */
   readonly onTurnedAway: (why: "removed" | "lostLog", refusal: string) => void;
   /** Called when an established connection has closed. */
@@ -102,7 +103,8 @@ export class OutboundConnection {
 
   /** Call every `pingIntervalMs`, because the peer closes idle connections. */
   ping(): void {
-    this.send(frame(frameTypes.ping, emptyBytes));
+    const { kind, history } = this.#options;
+    this.send(frame(frameTypes.ping, (kind === "control" ? history?.announcement() : undefined) ?? emptyBytes));
   }
 
   /** Call every `pingIntervalMs`. Resets a connection that is still open but whose peer has stopped responding. */
@@ -138,9 +140,8 @@ export class OutboundConnection {
     let socket: Socket;
     try {
       socket = dial(this.#platform, url, tls, () => {
-        socket.write(
-          frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind, fresh: isFresh() })),
-        );
+        const state = { fresh: isFresh(), history: this.#options.history?.summaryFor(peer) };
+        socket.write(frame(frameTypes.hello, encodeHello({ ...supportedVersions, ...own, to: peer, kind, ...state })));
       });
     } catch (error) {
       return this.#backOff(`${url} cannot be dialed: ${String(error)}`);
@@ -202,6 +203,10 @@ export class OutboundConnection {
       this.#refusal = versionSkewMessage(helloResponse);
     if (this.#refusal === "" && helloResponse.fresh === true && this.#options.hasStarted(peer))
       this.#refusal = lostLogMessage(peer);
+    if (helloResponse.history !== undefined && helloResponse.clusterId === own.clusterId) {
+      const reason = this.#options.history?.rejectionReason(helloResponse.memberId, helloResponse.history);
+      this.#refusal ||= reason ?? "";
+    }
     if (this.#refusal !== "") {
       socket.destroy();
       const isOurs = helloResponse.clusterId === own.clusterId;

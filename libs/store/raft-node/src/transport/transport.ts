@@ -12,7 +12,7 @@ import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
 import type { OutgoingSnapshot, PeerLinkState, PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, frameTypes, messageFrames } from "./frames.ts";
-import type { Identity } from "./handshake.ts";
+import type { HistoryExchange, Identity } from "./handshake.ts";
 import { InboundServer } from "./inbound.ts";
 import type { OutboundConnection } from "./outbound.ts";
 import { RenewingConnection } from "./renewing-connection.ts";
@@ -49,6 +49,7 @@ export interface TransportOptions {
   readonly isFresh: () => boolean;
   /** Whether the other member is known to have had a log. */
   readonly hasStarted: (id: MemberId) => boolean;
+  readonly history?: HistoryExchange | undefined;
   readonly spoolPath: string;
   readonly limits: RaftNodeLimits;
   readonly clock: Clock;
@@ -257,6 +258,7 @@ export class Transport {
         onReply: (reply) => this.#requests.replied(id, reply),
         isFresh: this.#options.isFresh,
         hasStarted: this.#options.hasStarted,
+        history: this.#options.history,
         onTurnedAway: (why, refusal) => this.#handlers.onTurnedAway(why, refusal),
         onLost: () => {
           if (kind === "bulk") this.#requests.lost(id);
