@@ -150,7 +150,7 @@ export class RealMachine implements Machine {
   async copyTo(path: string, other: Machine, target: string): Promise<void> {
     assert(other instanceof RealMachine, "both machines are of one world");
     // Merging replaces segments. `cp` fails if it meets that, so a copy that succeeds is of one moment.
-    const script = 'for attempt in 1 2 3; do rm -rf "$1"; cp -a "$0" "$1" && exit; done';
+    const script = 'for attempt in 1 2 3; do rm -rf "$1"; cp -aT "$0" "$1" && exit; done';
     await runCommand("sh", ["-c", script, this.#outside(path), other.#outside(target)]);
   }
 

@@ -1,5 +1,5 @@
 // A scenario's machine on a simulated computer.
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { assert } from "@triarch/base";
 import { version as builtVersion } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
@@ -106,7 +106,10 @@ export class SimulatedMachine implements Machine {
 
   async copyTo(path: string, other: Machine, target: string): Promise<void> {
     assert(other instanceof SimulatedMachine, "both machines are of one world");
-    this.#computer.fileSystem.copyTo(this.#path(path), other.#computer.fileSystem, other.#path(target));
+    const [{ fileSystem }, folder] = [other.#computer, other.#path(target)];
+    const isReplaced = dirname(folder) === other.#computer.home && fileSystem.list(dirname(folder)).includes(target);
+    for (const name of isReplaced ? fileSystem.list(folder) : []) fileSystem.remove(join(folder, name));
+    this.#computer.fileSystem.copyTo(this.#path(path), fileSystem, folder);
   }
 
   async destroy(): Promise<void> {

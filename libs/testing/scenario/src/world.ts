@@ -49,7 +49,7 @@ export interface Machine {
   read(path: string): Promise<string>;
   write(path: string, content: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Copies a folder as it is at one moment. */
+  /** Copies a folder as it is at one moment. A `target` in the home folder is replaced, even if it is a disk. */
   copyTo(path: string, other: Machine, target: string): Promise<void>;
   destroy(): Promise<void>;
 }

@@ -14,7 +14,7 @@ const commitmentLine = '"standing":"committed"';
 /** No server and no peer hears such a node, as when a standby has replaced it. */
 const exclusionLine = /was removed from the cluster|certificate has been revoked/;
 /** They bring back pods of the past, or have the operator delete a Node. */
-const rewindingSteps = ["restore", "recover", "rebuild", "remove"];
+const rewindingSteps = ["restore", "recover", "rebuild", "remove", "revert"];
 
 interface Reading {
   /** Of the kubelet's log. */

@@ -1,6 +1,7 @@
 import { accidents } from "./accidents.ts";
 import { administration } from "./administration.ts";
 import { credentials } from "./credentials.ts";
+import { diskImages } from "./disk-images.ts";
 import { files } from "./files.ts";
 import { inspection } from "./inspection.ts";
 import { lostMachine } from "./lost-machine.ts";
@@ -16,6 +17,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
     ...administration,
     ...pools,
     ...credentials,
+    ...diskImages,
     ...files,
     ...inspection,
     ...lostMachine,
@@ -32,5 +34,6 @@ export function kindOf(name: string): StepKind {
 }
 
 export function conflict(first: string, second: string): boolean {
+  if ([first, second].some((name) => kindOf(name).uses.includes("everything"))) return true;
   return first === second || kindOf(first).uses.some((resource) => kindOf(second).uses.includes(resource));
 }

@@ -10,7 +10,7 @@ export const serverRoles = ["leader", "follower", "holder"] as const;
 export const hostRoles = [...serverRoles, "agent"] as const;
 
 /** Two steps that use the same thing do not overlap, since the model could not tell their outcome. */
-export type Resource = "machines" | "members" | "backups" | "revocations" | "objects";
+export type Resource = "machines" | "members" | "backups" | "revocations" | "objects" | "everything";
 
 export interface Context {
   readonly site: Site;
