@@ -1,5 +1,6 @@
 // The reflector and the informer around it: list, then watch from the list's revision. A broken watch resumes from the
 // last revision seen, on any master. If that revision is unusable, the informer relists and emits the difference.
+import { isDeepStrictEqual } from "node:util";
 import { type Clock, nextBackoffMs, type Rng, type Timers } from "@triarch/base";
 import { ApiError, type KubeClient, type KubeObject, type WatchEvent } from "@triarch/client";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -185,8 +186,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
 
   #put(key: string, object: T): void {
     const previous = this.#indexer.get(key);
-    const version = object.metadata?.resourceVersion;
-    if (previous !== undefined && version !== undefined && previous.metadata?.resourceVersion === version) return;
+    if (previous !== undefined && isUnchanged(previous, object)) return;
     this.#indexer.set(key, object);
     // The same name with another uid is a new object, so the previous one was deleted.
     if (previous !== undefined && previous.metadata?.uid !== object.metadata?.uid) {
@@ -217,6 +217,14 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
       else logger.error(details, "event handler failed");
     }
   }
+}
+
+/** After a revert of the servers' disks, a version may name other content. The items of a list have no kind. */
+function isUnchanged(previous: KubeObject, object: KubeObject): boolean {
+  const version = object.metadata?.resourceVersion;
+  if (version === undefined || previous.metadata?.resourceVersion !== version) return false;
+  const untyped = { apiVersion: undefined, kind: undefined };
+  return isDeepStrictEqual({ ...previous, ...untyped }, { ...object, ...untyped });
 }
 
 function isExpired(error: unknown): boolean {

@@ -107,6 +107,12 @@ t.test("a 410 response to the watch request also causes a relist", async (t) => 
   t.same(events, ["added a 1", "added z 20"]);
 });
 
+t.test("a relist after a revert finds other content under a known version", async (t) => {
+  const reissued = { ...map("a", "1"), data: { history: "new" } };
+  const api = scripted([[map("a", "1")], [reissued]], [new ApiError(410, { reason: "Expired" })]);
+  t.match((await run(api, t)).events, ["added a 1", /^updated a/]);
+});
+
 t.test("a handler that throws is logged and does not affect the others", async (t) => {
   const { events, log } = await run(scripted([[]], [[{ type: "ADDED", object: map("poison", "11") }]]), t);
   t.same(events, ["added poison 11"]);

@@ -4,6 +4,7 @@
 import type { Caches } from "./caches.ts";
 import { ClientWatch, type CatchUpStep } from "./client-watch.ts";
 import { decodingSlices } from "./decoding-slices.ts";
+import { StorageError } from "./errors.ts";
 import { readPoint, type ReadPoint } from "./resource-version.ts";
 import { storageError } from "./store-failures.ts";
 import type { StoredObject } from "./stored-object.ts";
@@ -84,11 +85,24 @@ async function begin(
   const resumeAfter = !wantsState && point.kind === "revision" ? point.revision : undefined;
   await caches.waitFor(cache, resumeAfter === undefined ? await leastRevision(caches, point) : 1);
   if (options.marksPresent === true) await caches.waitFor(cache, Math.max(await caches.barrier(), resumeAfter ?? 0));
+  if (resumeAfter !== undefined) await requireIssued(caches, cache, resumeAfter);
   while (!watch.done) {
     const start = wantsState ? takeState(cache, options) : takeChanges(cache, options, resumeAfter ?? cache.revision);
     if (start !== undefined) return join(cache, start);
     if (!(await cache.extendHistory(resumeAfter ?? 0))) throw tooOld(resumeAfter ?? 0, cache.floor);
   }
+}
+
+/**
+ * A revision that the store has not reached comes from before a revert of its disks. Kubernetes would wait for it, and
+ * the client would keep objects that no longer exist. Some clients add one to the last version that they saw.
+ */
+async function requireIssued(caches: Caches, cache: WatchCache, revision: number): Promise<void> {
+  if (revision <= cache.revision + 1) return;
+  const present = await caches.barrier();
+  if (revision <= present + 1) return;
+  const message = `resource version ${revision} is not of this cluster's history, which is at ${present}`;
+  throw new StorageError({ code: "expired", message });
 }
 
 async function leastRevision(caches: Caches, point: ReadPoint): Promise<number> {

@@ -261,6 +261,8 @@ t.test("too old, malformed, from the future", async (t) => {
   });
   const bad = Recorder.on(resources, configMaps, { resourceVersion: "x" });
   t.match(await bad.finished(), { kind: "failed", error: { failure: { code: "invalidResourceVersion" } } });
+  const abandoned = Recorder.on(resources, configMaps, { resourceVersion: String(r3 + 2) });
+  t.match(await abandoned.finished(), { kind: "failed", error: { failure: { code: "expired" } } }, "as after a revert");
   const future = Recorder.on(resources, configMaps, { resourceVersion: String(r3 + 1) });
   await settle();
   await put(resources, "d");

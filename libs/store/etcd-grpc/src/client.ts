@@ -39,6 +39,8 @@ export interface EtcdClient {
   txn(request: proto.TxnRequestInit): Promise<proto.TxnResponse>;
   moveLeader(targetId: bigint): Promise<void>;
   hashKv(revision: number): Promise<proto.HashKvResponse>;
+  /** See `EtcdServer.exchangeMark`. Only triarch servers implement this call. */
+  exchangeMark(mark: Uint8Array): Promise<proto.ExchangeMarkResponse>;
   /** Streams the whole snapshot file, including its checksum. Throws if the stream ends early. */
   snapshot(signal?: AbortSignal): AsyncIterable<Uint8Array>;
   close(): Promise<void>;
@@ -164,6 +166,8 @@ export function connectEtcd(options: EtcdClientOptions, { platform = systemPlatf
     put: (request) => unary("/etcdserverpb.KV/Put", proto.PutRequest, request, proto.PutResponse),
     hashKv: (revision) =>
       unary("/etcdserverpb.Maintenance/HashKV", proto.HashKvRequest, { revision }, proto.HashKvResponse),
+    exchangeMark: (mark) =>
+      unary("/triarch.Maintenance/ExchangeMark", proto.ExchangeMarkRequest, { mark }, proto.ExchangeMarkResponse),
     async moveLeader(targetId) {
       await unary(
         "/etcdserverpb.Maintenance/MoveLeader",

@@ -31,6 +31,9 @@ export function maintenanceService(server: EtcdServer): Service {
       rejectDowngrade(request),
     ),
     "etcdserverpb.Maintenance/Snapshot": snapshot(server),
+    "triarch.Maintenance/ExchangeMark": unary(proto.ExchangeMarkRequest, proto.ExchangeMarkResponse, (request) =>
+      server.exchangeMark(request),
+    ),
   };
 }
 

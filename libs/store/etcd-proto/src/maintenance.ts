@@ -124,6 +124,27 @@ export const MoveLeaderResponse = defineMessage("etcdserverpb.MoveLeaderResponse
 });
 export type MoveLeaderResponse = Value<typeof MoveLeaderResponse>;
 
+/** A triarch extension: a point of a store's history. The entries `first` to `last` of its log have `term`. */
+export const HistoryMark = defineMessage("triarch.HistoryMark", {
+  clusterId: f.id(1),
+  revision: f.int64(2),
+  term: f.uint64(3),
+  first: f.uint64(4),
+  last: f.uint64(5),
+  sampleIndex: f.uint64(6),
+  sampleChecksum: f.uint64(7),
+});
+export type HistoryMark = Value<typeof HistoryMark>;
+/** A mark is an encoded `HistoryMark`, and opaque to the caller. */
+export const ExchangeMarkRequest = defineMessage("triarch.ExchangeMarkRequest", { mark: f.bytes(1) });
+export const ExchangeMarkResponse = defineMessage("triarch.ExchangeMarkResponse", {
+  mark: f.bytes(1),
+  hasSkipped: f.bool(2),
+  /** The store cannot skip yet. There is no new mark, and the caller presents its own again. */
+  isDeferred: f.bool(3),
+});
+export type ExchangeMarkResponse = Value<typeof ExchangeMarkResponse>;
+
 export const DowngradeAction = { validate: 0, enable: 1, cancel: 2 } as const;
 export const DowngradeRequest = defineMessage("etcdserverpb.DowngradeRequest", {
   action: f.enumeration(1, ["VALIDATE", "ENABLE", "CANCEL"]),

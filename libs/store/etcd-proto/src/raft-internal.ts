@@ -17,6 +17,9 @@ export const RequestHeader = defineMessage("etcdserverpb.RequestHeader", {
 });
 export type RequestHeader = Value<typeof RequestHeader>;
 
+/** A triarch extension: continues at `revision`, and compacts all before it. */
+const SkipRevisionsRequest = defineMessage("triarch.SkipRevisionsRequest", { revision: f.int64(1) });
+
 /** Exactly one request is set. */
 export const InternalRaftRequest = defineMessage("etcdserverpb.InternalRaftRequest", {
   id: f.id(1),
@@ -50,6 +53,7 @@ export const InternalRaftRequest = defineMessage("etcdserverpb.InternalRaftReque
   clusterVersionSet: f.message(1300, () => ClusterVersionSetRequest),
   clusterMemberAttrSet: f.message(1301, () => ClusterMemberAttrSetRequest),
   downgradeInfoSet: f.message(1302, () => DowngradeInfoSetRequest),
+  skipRevisions: f.message(2000, () => SkipRevisionsRequest),
 });
 export type InternalRaftRequest = Value<typeof InternalRaftRequest>;
 export type InternalRaftRequestInit = Init<typeof InternalRaftRequest>;

@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { utf8 } from "@triarch/base";
+import { emptyBytes, utf8 } from "@triarch/base";
 import { readAbandonedMark, salvageMember } from "../src/index.ts";
 import { LocalCluster, until } from "./local-cluster.ts";
 
@@ -45,13 +45,12 @@ class Images {
     return (await this.cluster.member(name).server.range({ key: utf8(key) })).count === 1;
   }
 
-  /** Waits until the running members have saved each other's current runs. */
+  /** Waits until each member has saved the second runs of the others. */
   seen(): Promise<void> {
-    const read = (name: string): string => readFileSync(this.#history(name), "utf8");
-    const runOf = (name: string) => (JSON.parse(read(name)) as { runs: { id: string }[] }).runs.at(-1)?.id ?? "";
-    const isSaved = (name: string): boolean => read(name).includes('"number":2');
+    const sighting = /"0x\w+":\{"number":2,/g;
+    const hasSeenBoth = (slot: string): boolean => slot.match(sighting)?.length === 2;
     return until(async () =>
-      names.every((name) => isSaved(name) && names.every((other) => read(other).includes(runOf(name)))),
+      names.every((name) => readFileSync(this.history(name), "latin1").split("\n").some(hasSeenBoth)),
     );
   }
 
@@ -64,11 +63,11 @@ class Images {
 
   /** As after an upgrade from 0.4.0, no member has seen another. */
   forgetRuns(): void {
-    for (const name of names) rmSync(this.#history(name));
+    for (const name of names) rmSync(this.history(name));
   }
 
-  #history(name: string): string {
-    return join(this.cluster.dir(name), "member/history.json");
+  history(name: string): string {
+    return join(this.cluster.dir(name), "member/history");
   }
 }
 
@@ -92,13 +91,14 @@ t.test("a leader's heartbeat is evidence too", options, async (t) => {
   const { cluster } = images;
   const [follower = ""] = await cluster.followers();
   await images.put("after");
+  await images.seen();
   await images.stop(follower);
-  const history = readFileSync(join(cluster.dir(follower), "member/history.json"));
+  // With its true runs, the handshake finds nothing, as with a leader of 0.4.0.
+  await images.start(follower);
+  await images.stop(follower);
+  const history = readFileSync(images.history(follower));
   images.revert(follower);
-  // With its later runs, the handshake finds nothing, as with a leader of 0.4.0.
-  const { runs } = JSON.parse(history.toString()) as { runs: object[] };
-  const current = { formatVersion: 1, runs: [...runs, { number: 3, id: "later" }], spans: [] };
-  writeFileSync(join(cluster.dir(follower), "member/history.json"), JSON.stringify(current));
+  writeFileSync(images.history(follower), history);
   await images.start(follower);
   t.match(await cluster.died(follower), /was reverted/);
 });
@@ -141,3 +141,37 @@ t.test(
     t.same(keys, ["after"]);
   },
 );
+
+t.test("after all members were reverted, a mark from before makes every watcher relist", options, async (t) => {
+  const images = await Images.take(t);
+  const { cluster } = images;
+  const exchange = (mark: Uint8Array) => cluster.member("m1").server.exchangeMark({ mark });
+  const revisions = () => Promise.all(cluster.running.map(({ server }) => server.readBarrier()));
+  await images.put("after");
+  const { mark } = await exchange(emptyBytes);
+  await images.stop(...names);
+  await images.start(...names);
+  t.match(await exchange(mark), { hasSkipped: false }, "a restart of all is no revert");
+  t.same(await revisions(), [3, 3, 3]);
+
+  await images.stop(...names);
+  images.revert(...names);
+  await images.start(...names);
+  for (let i = 0; i < 10; i++) await images.put("overtaken");
+  await images.seen();
+  const compacted = Promise.withResolvers<number>();
+  cluster
+    .member("m2")
+    .server.watch(
+      { key: utf8("a"), rangeEnd: utf8("z"), startRevision: 4, prevKv: false, noPut: false, noDelete: false },
+      { onEvents: () => true, onProgress: () => undefined, onCompacted: compacted.resolve, onStopped: () => undefined },
+    );
+  t.match(await exchange(mark), { hasSkipped: true });
+  t.equal(await compacted.promise, 2e9);
+  t.match(await exchange(mark), { hasSkipped: false }, "a mark works once");
+  await images.put("later");
+  await images.stop(...names);
+  await images.start(...names);
+  t.same(await revisions(), Array(3).fill(2e9 + 1), "it is durable");
+  t.same(await Promise.all(["before", "after", "later"].map((key) => images.has("m3", key))), [true, false, true]);
+});

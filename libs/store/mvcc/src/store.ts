@@ -6,7 +6,8 @@
  * applied, before the database write.
  *
  * Invariants:
- * I1. `revision` increases by exactly one for each write that changes something. A new store is at revision 1.
+ * I1. `revision` increases by exactly one for each write that changes something, and otherwise only by `skipTo`. A new
+ *     store is at revision 1.
  * I2. A write that throws has changed nothing.
  * I3. The caller persists the returned rows in order, and a compaction step's deletes after all rows returned before
  *     it.
@@ -239,6 +240,18 @@ export class MvccStore implements ReadView {
     }
     this.#compactRevision = revision;
     this.#compaction = new Compaction(this.#index, revision);
+  }
+
+  /**
+   * Continues at a later revision, and compacts all before it, which cancels every watcher. The caller persists
+   * `scheduledCompactRev`, and calls `catchUp`.
+   */
+  skipTo(revision: number): void {
+    assert(revision > this.#revision, "revisions never go back");
+    this.#watches.settle();
+    this.#revision = revision;
+    this.compact(revision);
+    this.#watches.restart();
   }
 
   /** @returns undefined when there is nothing to compact; else the next bounded step */

@@ -85,7 +85,7 @@ export interface RaftTiming {
 export interface RaftNodeOptions {
   readonly id: MemberId;
   readonly clusterId: bigint;
-  /** Holds `wal/`, `history.json` and, while a snapshot arrives, `incoming-snapshot`. Created if missing. */
+  /** Holds `wal/`, `history` and, while a snapshot arrives, `incoming-snapshot`. Created if missing. */
   readonly dir: string;
   /** The initial configuration, identical on every member. Used when there is no log yet, and for peer addresses. */
   readonly initialMembers: readonly InitialMember[];
@@ -190,7 +190,13 @@ export interface RaftNodeStatus extends LogPosition {
   readonly progress: readonly ProgressStatus[];
   /** The latest terms of the applied log. Absent with an injected transport. */
   readonly termSpans?: readonly TermSpan[] | undefined;
-  readonly peers: readonly { readonly id: MemberId; readonly link: PeerLinkState; readonly lastRefusal: string }[];
+  readonly peers: readonly {
+    readonly id: MemberId;
+    readonly link: PeerLinkState;
+    readonly lastRefusal: string;
+    /** It ran 0.5.0 or later when it was last seen. */
+    readonly keepsHistory?: true;
+  }[];
 }
 
 export interface LeaderChange {

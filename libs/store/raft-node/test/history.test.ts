@@ -1,6 +1,10 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { compareHistories, runsMax, withNewRun, type Run, type Sighting } from "../src/history/evidence.ts";
+import { HistoryFile } from "../src/history/history-file.ts";
 import { parseSummary } from "../src/history/parse.ts";
 import { haveDiverged, termSpansMax, withCommitted, type TermSpan } from "../src/history/term-spans.ts";
 
@@ -55,4 +59,25 @@ t.test("a peer's summary is validated", async (t) => {
   const long = Array.from({ length: runsMax + 1 }, () => summary.runs[0]);
   for (const bad of [null, { ...summary, runs: long }, { ...summary, spans: [null] }, { ...summary, sighting: 1 }])
     t.throws(() => parseSummary(bad), /a history has an invalid/);
+});
+
+t.test("the file keeps the largest history, and the previous one after a torn write", async (t) => {
+  const path = join(t.testdir({}), "history");
+  const open = () => new HistoryFile(systemPlatform, path);
+  const large = Number.MAX_SAFE_INTEGER;
+  const many = <T>(item: T): T[] => Array.from({ length: 32 }, () => item);
+  const run = { number: large, id: "f".repeat(32) };
+  const full = {
+    runs: many({ ...run, lastIndex: large }),
+    spans: many({ term: large, first: large, last: large, sample: { index: large, checksum: 2 ** 32 - 1 } }),
+    sightings: new Map(many(0).map((_, i) => [2n ** 63n + BigInt(i), { ...run, index: large }])),
+  };
+  const file = open();
+  t.same((await file.read()).runs, []);
+  await file.write(full);
+  t.match(await open().read(), full);
+  await file.write({ ...full, runs: [{ number: 7, id: "torn" }] });
+  t.match((await open().read()).runs, [{ id: "torn" }]);
+  writeFileSync(path, readFileSync(path, "latin1").replace("torn", "tore"), "latin1");
+  t.match(await open().read(), full);
 });

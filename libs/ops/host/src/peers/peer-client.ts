@@ -15,6 +15,8 @@ export interface PeersRequest {
     readonly incarnation: Incarnation;
     readonly status: HostStatus | undefined;
     readonly revocations?: readonly string[] | undefined;
+    /** The last one that it has received. */
+    readonly historyMark?: string | undefined;
   };
 }
 
@@ -25,6 +27,7 @@ export interface PeersResponse {
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
   readonly trust?: PeerNews["trust"];
+  readonly historyMark?: string | undefined;
   /** Also without a quorum. 0.3.0 knows only the list in `trust`. */
   readonly revoked?: readonly string[] | undefined;
 }

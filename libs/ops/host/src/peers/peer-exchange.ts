@@ -59,6 +59,8 @@ export class PeerExchange {
   /** Why the calls of the last exchange failed. */
   #failures: unknown[] = [];
   #otherCasAt: string | undefined;
+  /** An agent's; see `agent-marks.ts`. */
+  #historyMark: string | undefined;
 
   constructor(platform: Platform, options: PeerExchangeOptions) {
     this.#platform = platform;
@@ -154,9 +156,10 @@ export class PeerExchange {
     });
     const incarnation = await this.signedIncarnation();
     const { endpoint, servers } = desired;
+    const known = { incarnation, revocations: own?.installed?.revocations, historyMark: this.#historyMark };
     const request: PeersRequest = isServer
       ? { ...(own && { peer: { ...own, incarnation, endpoint, servers } }) }
-      : { agent: { incarnation, status: own && hostStatusOf(own), revocations: own?.installed?.revocations } };
+      : { agent: { ...known, status: own && hostStatusOf(own) } };
     const failures: unknown[] = [];
     this.#failures = failures;
     const distrusted = new Set<string>();
@@ -200,8 +203,10 @@ export class PeerExchange {
         orders,
         target,
         trust,
+        historyMark,
         revoked = trust?.revoked,
       } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request, undefined, { platform: this.#platform });
+      this.#historyMark = historyMark ?? this.#historyMark;
       return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
     } catch (error) {
       if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;

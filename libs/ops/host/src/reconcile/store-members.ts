@@ -71,6 +71,10 @@ export async function learnerLag(
   return Math.max(0, voter.raftIndex - learner.raftAppliedIndex);
 }
 
+export function exchangeHistoryMark(platform: Platform, topology: Topology, etcdUrl: string, mark: Uint8Array) {
+  return withClient(platform, topology, etcdUrl, (client) => client.exchangeMark(mark));
+}
+
 export type MemberAction = Extract<HostAction, { kind: "add-learner" | "promote" | "remove-member" | "update-member" }>;
 
 /** @param etcdUrl of the member whose quorum the plan saw, so that the change cannot reach another store */

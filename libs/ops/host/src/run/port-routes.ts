@@ -22,6 +22,7 @@ import {
 } from "@triarch/host-plan";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import { readRevoked } from "../keys/revoked-list.ts";
+import type { AgentMarks } from "./agent-marks.ts";
 import type { AgentReceipts } from "../peers/agent-receipts.ts";
 import { parseAgentStatus } from "../peers/agent-status.ts";
 import { verifiedIncarnation } from "../peers/incarnation-signature.ts";
@@ -55,6 +56,7 @@ export class PortRoutes {
   readonly #options: PortRoutesOptions;
   readonly #inTurn = serialQueue();
   #removedAgents: RemovedAgents | undefined;
+  #marks: AgentMarks | undefined;
 
   constructor(options: PortRoutesOptions) {
     this.#options = options;
@@ -164,9 +166,16 @@ export class PortRoutes {
       report: report && { ...report, settings, problems: [] },
       orders: operations && ordersOf(operations, agent),
       trust: this.#trustForAgents(revoked),
+      historyMark: report?.hasQuorum === true ? await this.#exchangeMark(agent, body.agent?.historyMark) : undefined,
       revoked,
       target: target && { ...target, values: settingsFor("agent", target.values) },
     };
+  }
+
+  /** The rest of the response does not depend on the member. */
+  async #exchangeMark(agent: string, presented: unknown): Promise<string | undefined> {
+    this.#marks ??= new (await import("./agent-marks.ts")).AgentMarks(this.#options.host, this.#options.say);
+    return this.#marks.exchange(agent, presented).catch(() => undefined);
   }
 
   async #isRemovedAgent(request: IncomingMessage): Promise<boolean> {

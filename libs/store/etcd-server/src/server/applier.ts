@@ -62,6 +62,7 @@ export function applyRequest(
   }
   if (request.deleteRange !== undefined) return ofSteps(mvcc.deleteRangeSteps(request.deleteRange));
   if (request.compaction !== undefined) return applyCompaction(state, request.compaction);
+  if (request.skipRevisions !== undefined) return applySkip(state, request.skipRevisions.revision);
   if (request.leaseGrant !== undefined) return applyLeaseGrant(state, request.leaseGrant);
   if (request.leaseRevoke !== undefined) return applyLeaseRevoke(state, request.leaseRevoke.id);
   if (request.leaseCheckpoint !== undefined) return applyLeaseCheckpoint(state, request.leaseCheckpoint.checkpoints);
@@ -95,7 +96,18 @@ function hasRange({ success, failure }: TxnRequest): boolean {
 /** Reads of compacted revisions fail immediately. The rows are deleted later, in steps. */
 function applyCompaction({ mvcc }: ReplicatedState, request: CompactionRequest): ApplyResult {
   mvcc.compact(request.revision);
-  const value = encodeRevisionKey(request.revision, 0);
+  return scheduledCompaction(mvcc);
+}
+
+/** Several members may propose the same skip. */
+function applySkip({ mvcc }: ReplicatedState, revision: number): ApplyResult {
+  if (revision <= mvcc.revision) return { response: { revision: mvcc.revision }, rows: [] };
+  mvcc.skipTo(revision);
+  return scheduledCompaction(mvcc);
+}
+
+function scheduledCompaction(mvcc: MvccStore): ApplyResult {
+  const value = encodeRevisionKey(mvcc.compactRevision, 0);
   const rows: BucketRow[] = [{ bucket: "meta", key: metaKeys.scheduledCompactRevision, value }];
   return { response: { revision: mvcc.revision }, rows };
 }

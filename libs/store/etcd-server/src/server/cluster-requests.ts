@@ -3,6 +3,7 @@ import {
   MemberAddRequest,
   type AlarmRequest,
   type AlarmResponse,
+  type ExchangeMarkResponse,
   type HashKvResponse,
   type HashResponse,
   type MemberAddRequestInit,
@@ -20,6 +21,7 @@ import {
 } from "@triarch/etcd-proto";
 import { etcdText } from "./errors.ts";
 import type { SnapshotFile } from "./etcd-server.ts";
+import { exchangeMark } from "./history-marks.ts";
 import { ServedRequests } from "./served-requests.ts";
 
 /** Serves the requests that concern the cluster rather than keys: membership, alarms and maintenance. */
@@ -95,6 +97,12 @@ export abstract class ClusterRequests extends ServedRequests {
     this.authorizeAdmin();
     await this.parts.reads.snapshotInstalled();
     return { header: this.header(), ...(await this.parts.state.mvcc.hashKv(request.revision)) };
+  }
+
+  async exchangeMark(request: { readonly mark: Uint8Array }): Promise<ExchangeMarkResponse> {
+    this.assertServing();
+    this.authorizeAdmin();
+    return exchangeMark(this.parts, request.mark);
   }
 
   async defragment(): Promise<void> {

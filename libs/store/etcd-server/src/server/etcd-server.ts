@@ -6,6 +6,7 @@ import type {
   DeleteRangeRequestInit,
   DeleteRangeResponse,
   Event,
+  ExchangeMarkResponse,
   HashKvResponse,
   HashResponse,
   LeaseGrantResponse,
@@ -88,6 +89,8 @@ export interface EtcdServer {
   status(): Promise<StatusResponse>;
   hash(): Promise<HashResponse>;
   hashKv(request: { readonly revision: number }): Promise<HashKvResponse>;
+  /** A triarch extension: makes every watcher relist if `mark` is of an abandoned history. See `history-marks.ts`. */
+  exchangeMark(request: { readonly mark: Uint8Array }): Promise<ExchangeMarkResponse>;
   /** Starts a background compaction of the database files and resolves immediately. Requests are not blocked. */
   defragment(): Promise<void>;
   /** Must be called on the leader. @throws EtcdServerError "notLeader" | "badTransferee" */

@@ -191,7 +191,7 @@ export class StateMachine {
 
   #resolve(entry: Entry, request: InternalRaftRequest, { response }: ApplyResult): void {
     this.#pending.resolve(idOf(request), response);
-    if (request.compaction !== undefined) this.#onCompacted();
+    if (request.compaction !== undefined || request.skipRevisions !== undefined) this.#onCompacted();
     const { alarm } = request;
     if (alarm?.alarm === AlarmType.corrupt && alarm.action === AlarmAction.activate) {
       this.#onCorruptAlarm(alarm.memberId, entry.index);

@@ -1,5 +1,5 @@
 /**
- * Keeps the evidence by which members notice a reverted disk (see `evidence.ts`), in memory and in `history.json`.
+ * Keeps the evidence by which members notice a reverted disk (see `evidence.ts`), in memory and on disk.
  *
  * I1. Peers are told only of a run that is in the file, and of an index that is committed and in the synced log. No
  *     crash or power cut can therefore make a member look reverted.
@@ -13,7 +13,7 @@ import type { Logger } from "@triarch/telemetry";
 import type { LogPosition } from "../types.ts";
 import { compareHistories, withNewRun } from "./evidence.ts";
 import type { HistorySummary, Run, Sighting, Verdict } from "./evidence.ts";
-import { readHistory, writeHistory, type StoredHistory } from "./history-file.ts";
+import { HistoryFile, type StoredHistory } from "./history-file.ts";
 import { parseSighting } from "./parse.ts";
 import { withCommitted, type TermSpan } from "./term-spans.ts";
 
@@ -31,7 +31,7 @@ interface HistoryOptions {
 }
 
 export class MemberHistory {
-  readonly #platform: Platform;
+  readonly #file: HistoryFile;
   readonly #options: HistoryOptions;
   readonly #runs: readonly Run[];
   readonly #sightings: Map<MemberId, Sighting>;
@@ -44,11 +44,14 @@ export class MemberHistory {
 
   /** Begins a run. @throws Error if the file has an unknown version */
   static async open(platform: Platform, options: HistoryOptions): Promise<MemberHistory> {
-    return new MemberHistory(platform, options, await readHistory(platform, pathIn(options), options.logger));
+    const file = new HistoryFile(platform, join(options.dir, "history"));
+    const history = new MemberHistory(platform, options, file, await file.read());
+    await history.#save();
+    return history;
   }
 
-  private constructor(platform: Platform, options: HistoryOptions, stored: StoredHistory) {
-    this.#platform = platform;
+  private constructor(platform: Platform, options: HistoryOptions, file: HistoryFile, stored: StoredHistory) {
+    this.#file = file;
     this.#options = options;
     const { storage } = options;
     this.#runs = withNewRun(stored.runs, platform.random.bytes(8).toString("hex"), storage.lastIndex());
@@ -80,8 +83,19 @@ export class MemberHistory {
     return { runs: this.#runs, spans: this.#spans, sighting: this.#sightings.get(peer) };
   }
 
-  /** A member that has just joined adopts its peer's terms, because a snapshot does not carry them. */
-  compare(peer: MemberId, summary: HistorySummary): Verdict {
+  knows(peer: MemberId): boolean {
+    return this.#sightings.has(peer);
+  }
+
+  /**
+   * A member that has just joined adopts its peer's terms, because a snapshot does not carry them.
+   * @param summary undefined from a peer of an earlier release, which is accepted as it is
+   */
+  compare(peer: MemberId, summary: HistorySummary | undefined): Verdict {
+    if (summary === undefined) {
+      if (this.#sightings.delete(peer)) this.#changed(true);
+      return "same";
+    }
     const verdict = compareHistories(this.summaryFor(peer), summary);
     if (verdict === "same" && this.#spans.length === 0) this.#spans = summary.spans;
     return verdict;
@@ -127,16 +141,11 @@ export class MemberHistory {
     this.#unsaved = "nothing";
     this.#savedAtMs = this.#options.clock.monotonicMs();
     try {
-      const history = { runs: this.#runs, spans: this.#spans, sightings: this.#sightings };
-      await writeHistory(this.#platform, pathIn(this.#options), history);
+      await this.#file.write({ runs: this.#runs, spans: this.#spans, sightings: this.#sightings });
       this.#isRunSaved = true;
     } catch (error) {
       this.#changed(false);
       this.#options.logger.warn({ error: String(error) }, "failed to save the history file");
     }
   }
-}
-
-function pathIn({ dir }: HistoryOptions): string {
-  return join(dir, "history.json");
 }

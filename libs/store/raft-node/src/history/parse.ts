@@ -3,8 +3,6 @@ import { DecodeError } from "../codec/varint.ts";
 import { runsMax, type HistorySummary, type Run, type Sighting } from "./evidence.ts";
 import { termSpansMax, type TermSpan } from "./term-spans.ts";
 
-const idLengthMax = 64;
-
 /** @throws DecodeError */
 export function parseSummary(value: unknown): HistorySummary {
   const { runs, spans, sighting } = fieldsOf(value);
@@ -50,6 +48,6 @@ function countOf(value: unknown): number {
 }
 
 function idOf(value: unknown): string {
-  if (typeof value !== "string" || value.length > idLengthMax) throw new DecodeError("a history has an invalid id");
+  if (typeof value !== "string" || !/^\w{1,32}$/.test(value)) throw new DecodeError("a history has an invalid id");
   return value;
 }

@@ -256,7 +256,9 @@ export class Driver implements RaftNode {
       confState,
       progress,
       termSpans: this.#history?.spans,
-      peers: this.#transport.links(),
+      peers: this.#transport
+        .links()
+        .map((link) => (this.#history?.knows(link.id) ? { ...link, keepsHistory: true } : link)),
     };
   }
 

@@ -56,7 +56,7 @@ export class RevertGuard {
     };
   }
 
-  #rejectionReason(history: MemberHistory, peer: MemberId, summary: HistorySummary): string {
+  #rejectionReason(history: MemberHistory, peer: MemberId, summary: HistorySummary | undefined): string {
     const { clock, electionTimeoutMs, onAbandoned } = this.#parts;
     const verdict = history.compare(peer, summary);
     if (verdict === "same") return "";

@@ -51,7 +51,7 @@ export interface HelloResponse extends Identity {
 export interface HistoryExchange {
   summaryFor(peer: MemberId): HistorySummary;
   /** May stop this member. @returns an empty string to accept the peer */
-  rejectionReason(peer: MemberId, summary: HistorySummary): string;
+  rejectionReason(peer: MemberId, summary: HistorySummary | undefined): string;
   /** The payload of a ping on a control connection. */
   announcement(): Uint8Array;
   heard(peer: MemberId, announcement: Uint8Array): void;

@@ -198,7 +198,7 @@ export class InboundServer {
     const lostLog = refusal === "" && hello.fresh === true && this.#options.hasStarted(hello.memberId);
     if (lostLog) refusal = lostLogMessage(hello.memberId);
     const history = refusal === "" ? this.#options.history?.summaryFor(hello.memberId) : undefined;
-    if (refusal === "" && hello.history !== undefined)
+    if (refusal === "" && (hello.kind === "control" || hello.kind === "bulk"))
       refusal = this.#options.history?.rejectionReason(hello.memberId, hello.history) ?? "";
     if (refusal === "" && hello.kind === "snapshot" && this.#spool !== undefined)
       refusal = "another snapshot is arriving";
