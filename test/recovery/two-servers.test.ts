@@ -1,14 +1,14 @@
 // Recovery and restore of a server whose store is a link to another disk.
 import { existsSync } from "node:fs";
-import { mkdir, mkdtempDisposable, readdir, symlink } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, readdir, rename, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/host-files";
-import { TestHost } from "../hosts/test-host.ts";
+import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 
-const timeout = 230_000;
+const timeout = 330_000;
 const specOf = async (host: TestHost) => (await requireDataDirectory(host.dataDir, ["server"])).spec;
 
 t.setTimeout(timeout);
@@ -57,4 +57,19 @@ t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, as
   const copied = await restore(copy, "--copy");
   t.not(copied.clusterId, before.clusterId);
   t.same([copied.incarnation?.clusterId, copied.formerServers], [copied.clusterId, []]);
+
+  // The other server's disk is reverted, and one of two voters is no quorum to rejoin.
+  await second.stop();
+  await second.run("cp", "-a", "data", "image");
+  await second.start("server");
+  await first.kubectl("create", "configmap", "after-the-image");
+  await second.stop();
+  await rm(second.dataDir, { recursive: true });
+  await rename(join(second.folder, "image"), second.dataDir);
+  const reverted = second.launch("server");
+  await reverted.waitForOutput(/store of s2 was reverted.*`triarch recover` on .* s1/, patienceMs);
+  await first.triarch("recover", "--yes");
+  await first.start("server");
+  await reverted.waitForOutput(/previous store is kept in[^]* is ready/, patienceMs);
+  t.ok(await second.kubectl("get", "configmap", "after-the-image"), "the remedy keeps the later writes");
 });

@@ -107,6 +107,36 @@ export const releasedFaults: readonly PlantedFault[] = [
   },
 ];
 
+const revertGuard = "libs/store/raft-node/src/node/revert-guard.ts";
+
+/** Release 0.4.0 had these. */
+export const diskImageFaults: readonly PlantedFault[] = [
+  {
+    name: "a reverted server is not noticed",
+    edits: [
+      { file: revertGuard, search: "if (known <= raw.lastIndex) return;", replacement: "return;" },
+      { file: revertGuard, search: 'if (verdict === "same") return "";', replacement: 'return "";' },
+    ],
+    rounds: 1,
+    scenario: /revert hosts=follower/,
+    finding: /promise 9 .*has not rejoined/,
+  },
+  {
+    name: "a watch outlives a revert of all servers",
+    edits: [
+      {
+        file: "libs/kube/api-storage/src/watches.ts",
+        search: "if (revision <= present + 1) return;",
+        replacement: "return;",
+      },
+      edit("host/src/peers/peer-exchange", "historyMark: this.#historyMark", "historyMark: undefined"),
+    ],
+    rounds: 1,
+    scenario: /backups=default.*revert hosts=all images=together/s,
+    finding: /promise 2 .*disagree/,
+  },
+];
+
 /** In the code around the plans. Real hosts lose nothing at a power cut, so only the simulation looks for these. */
 export const shellFaults: readonly PlantedFault[] = [
   {

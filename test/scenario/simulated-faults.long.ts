@@ -1,9 +1,9 @@
 // Generated scenarios in the simulated cluster find each planted fault.
 import t from "tap";
 import { expectFound, isSelected, timeout } from "./plant.ts";
-import { releasedFaults, shellFaults } from "./planted-faults.ts";
+import { diskImageFaults, releasedFaults, shellFaults } from "./planted-faults.ts";
 
-const faults = [...releasedFaults, ...shellFaults];
+const faults = [...releasedFaults, ...diskImageFaults, ...shellFaults];
 const attemptsMax = 4;
 
 t.setTimeout(faults.length * timeout);
