@@ -167,11 +167,11 @@ t.test("after all members were reverted, a mark from before makes every watcher 
       { onEvents: () => true, onProgress: () => undefined, onCompacted: compacted.resolve, onStopped: () => undefined },
     );
   t.match(await exchange(mark), { hasSkipped: true });
-  t.equal(await compacted.promise, 2e9);
+  t.equal(await compacted.promise, 2e7);
   t.match(await exchange(mark), { hasSkipped: false }, "a mark works once");
   await images.put("later");
   await images.stop(...names);
   await images.start(...names);
-  t.same(await revisions(), Array(3).fill(2e9 + 1), "it is durable");
+  t.same(await revisions(), Array(3).fill(2e7 + 1), "it is durable");
   t.same(await Promise.all(["before", "after", "later"].map((key) => images.has("m3", key))), [true, false, true]);
 });

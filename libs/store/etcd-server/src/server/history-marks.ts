@@ -6,8 +6,10 @@
  */
 import { ExchangeMarkResponse, HistoryMark } from "@triarch/etcd-proto";
 import { haveDiverged, type TermSpan } from "@triarch/raft-node";
-import { restoreRevisionBumpDefault } from "../snapshot/restore.ts";
 import type { ServerParts } from "./served-requests.ts";
+
+/** Far above the writes after a mark, and far below a restore's bump, which has to pass skipped revisions too. */
+const skipStep = 10_000_000;
 
 type Parts = Pick<ServerParts, "clusterId" | "state" | "consensus" | "reads" | "proposer">;
 
@@ -19,7 +21,7 @@ export async function exchangeMark(parts: Parts, presented: Uint8Array): Promise
   const { clusterId, state, consensus } = parts;
   await parts.reads.barrier();
   const mark = HistoryMark.decode(presented);
-  const revision = (Math.floor(mark.revision / restoreRevisionBumpDefault) + 2) * restoreRevisionBumpDefault;
+  const revision = (Math.floor(mark.revision / skipStep) + 2) * skipStep;
   const mustSkip =
     mark.clusterId === clusterId &&
     state.mvcc.revision < revision &&
