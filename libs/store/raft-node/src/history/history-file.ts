@@ -37,7 +37,9 @@ export class HistoryFile {
   async read(): Promise<StoredHistory> {
     const { files } = this.#platform;
     const text = files.existsSync(this.#path) ? await files.readFile(this.#path, "latin1") : "";
-    const slots = [0, slotBytes].flatMap((start) => intactSlot(text.slice(start, start + slotBytes)) ?? []);
+    const slots = [text.slice(0, slotBytes), text.slice(slotBytes)]
+      .map(intactSlot)
+      .filter((slot) => slot !== undefined);
     const [newest] = slots.sort((left, right) => Number(right["sequence"]) - Number(left["sequence"]));
     if (newest === undefined) return { runs: [], spans: [], sightings: new Map() };
     if (newest["formatVersion"] !== 1)
