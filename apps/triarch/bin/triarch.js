@@ -26,11 +26,24 @@ async function runCommandLine() {
 function restartOn(node) {
   requireStartable(node);
   const args = process.argv.slice(1);
-  process.execve?.(node, [node, ...args], process.env); // Node 22.15 and later; it does not return
-  const child = spawn(node, args, { stdio: "inherit" });
+  const pipes = namedDescriptors(args);
+  // Node 22.15 and later. It does not return, and it may close any descriptor but the first three.
+  if (pipes.length === 0) process.execve?.(node, [node, ...args], process.env);
+  const stdio = Array.from({ length: Math.max(2, ...pipes) + 1 }, (_, fd) =>
+    fd < 3 || pipes.includes(fd) ? fd : "ignore",
+  );
+  const child = spawn(node, args, { stdio });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
   child.on("error", fail);
   child.on("exit", (code, signal) => (process.exitCode = code ?? 128 + constants.signals[signal]));
+}
+
+/** A shell passes `<(COMMAND)` as the path of an open descriptor. */
+function namedDescriptors(args) {
+  return args
+    .map((arg) => /(?:^|=)(\/(?:dev|proc\/self)\/fd\/(\d+))$/.exec(arg))
+    .filter((match) => match !== null && existsSync(match[1]))
+    .map((match) => Number(match[2]));
 }
 
 function fail(error) {

@@ -1,8 +1,9 @@
 // Encryption in the age format (https://age-encryption.org/v1). Key files are those of `age-keygen`.
-import { decodeText } from "@triarch/base";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
+import { readKeyText } from "./key-file.ts";
+import { identitiesIn } from "./key-text.ts";
 
 /** A new key: the content of its file, and its public half. */
 export async function generateAgeKey(): Promise<{ readonly content: string; readonly recipient: string }> {
@@ -58,12 +59,9 @@ async function decrypterOf(platform: Platform, keyFile: string) {
   return { decrypter, failure: `the key in ${keyFile} (${recipients.join(", ")}) does not decrypt it` };
 }
 
-async function readIdentities(platform: Platform, keyFile: string): Promise<string[]> {
-  const text = decodeText(await explaining("cannot read the key file", () => platform.files.readFile(keyFile)));
-  const identities = text
-    .split("\n")
-    .map((line) => line.trim())
-    .filter((line) => line.startsWith("AGE-SECRET-KEY-"));
+/** The private keys in a key file. @throws BackupError if it has none */
+export async function readIdentities(platform: Platform, keyFile: string): Promise<string[]> {
+  const identities = identitiesIn(await explaining("cannot read the key file", () => readKeyText(platform, keyFile)));
   if (identities.length > 0) return identities;
   throw new BackupError(
     `${keyFile} has no AGE-SECRET-KEY line; \`triarch snapshot keygen\` and age-keygen write such files`,

@@ -1,10 +1,12 @@
-export { ageDecrypter, ageEncrypter, generateAgeKey, recipientsOf } from "./age.ts";
+export { ageDecrypter, ageEncrypter, generateAgeKey, readIdentities, recipientsOf } from "./age.ts";
 export { bundleArchive, type Attachments } from "./archives.ts";
 export { readBundle, type BundleDescription } from "./bundle-files.ts";
 export { BackupError } from "./errors.ts";
 export { gzipped, syncPath, writeChunks, type Chunks, type WriteLimits } from "./files.ts";
+export { isTransientKeyFile } from "./key-file.ts";
 export { openS3Folder } from "./open-s3.ts";
 export { cipherOf, encrypterOf, protectionId, protectionOf, type Cipher, type Protection } from "./protection.ts";
+export { withoutReplacedKeys, type RecoveryRecipient } from "./replaced-keys.ts";
 export {
   commitReplacement,
   finishReplacement,

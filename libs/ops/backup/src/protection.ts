@@ -1,9 +1,10 @@
 // How a backup is encrypted: with age for public keys, or in the sealed format with a hexadecimal key.
-import { decodeText } from "@triarch/base";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { ageEncrypter, recipientsOf } from "./age.ts";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
+import { readKeyText } from "./key-file.ts";
+import { identitiesIn, recipientsIn } from "./key-text.ts";
 import { readSnapshotKey, sealed } from "./sealed.ts";
 
 /** At most one of the two is set. With neither, nothing is encrypted. */
@@ -63,10 +64,6 @@ export async function protectionId(
 }
 
 async function publicKeysIn(platform: Platform, keyFile: string): Promise<readonly string[]> {
-  const text = decodeText(await explaining("cannot read the key file", () => platform.files.readFile(keyFile)));
-  if (text.includes("AGE-SECRET-KEY-")) return recipientsOf(keyFile, { platform });
-  return text
-    .split("\n")
-    .map((line) => line.trim())
-    .filter((line) => line.startsWith("age1"));
+  const text = await explaining("cannot read the key file", () => readKeyText(platform, keyFile));
+  return identitiesIn(text).length > 0 ? recipientsOf(keyFile, { platform }) : recipientsIn(text);
 }

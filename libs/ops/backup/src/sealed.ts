@@ -12,9 +12,11 @@
  *  - The last-chunk bit is in the nonce, which detects truncation at a chunk boundary and appended data.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync } from "node:crypto";
-import { concatBytes, decodeText, equalBytes, hex, utf8 } from "@triarch/base";
+import { concatBytes, equalBytes, hex, utf8 } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { readKeyText } from "./key-file.ts";
+import { hexadecimalKeyIn } from "./key-text.ts";
 
 export type EncryptionFailure =
   /** The key file is missing, unreadable, or readable by other users. */
@@ -62,24 +64,24 @@ export async function readSnapshotKey(
   file: string,
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<SnapshotKey> {
-  let text: string;
+  let digits: string | undefined;
   try {
-    const { mode } = await platform.files.stat(file);
-    if ((mode & 0o077) !== 0) {
+    const found = await platform.files.stat(file);
+    if (found.isFile() && (found.mode & 0o077) !== 0) {
       throw new EncryptionError("keyFile", `${file} can be read by others than its owner: chmod 600 it`);
     }
-    text = decodeText(await platform.files.readFile(file)).trim();
+    digits = hexadecimalKeyIn(await readKeyText(platform, file));
   } catch (error) {
     if (error instanceof EncryptionError) throw error;
     throw new EncryptionError("keyFile", `the key file cannot be read: ${(error as Error).message}`, { cause: error });
   }
-  if (!/^[0-9a-fA-F]{64}$/.test(text)) {
+  if (digits === undefined) {
     throw new EncryptionError(
       "keyFile",
       `${file} does not hold 64 hexadecimal digits; openssl rand -hex 32 makes them, and \`triarch snapshot keygen\` makes an age key`,
     );
   }
-  return snapshotKey(Buffer.from(text, "hex"));
+  return snapshotKey(Buffer.from(digits, "hex"));
 }
 
 export function snapshotKey(key: Uint8Array): SnapshotKey {

@@ -2,7 +2,7 @@
 import { isAbsolute, resolve } from "node:path";
 import type { ClusterTarget } from "@triarch/access";
 import { policyOfSpec, type BackupSpec } from "@triarch/archive";
-import { protectionOf, type Protection } from "@triarch/backup";
+import { isTransientKeyFile, protectionOf, type Protection } from "@triarch/backup";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
@@ -62,6 +62,13 @@ export async function readScheduleFlags(platform: Platform, options: ScheduleOpt
   // A key file that is not on this machine is a hexadecimal key on the servers.
   const isOnServers = kubeconfig !== undefined && keyFile !== undefined && !platform.files.existsSync(keyFile);
   const protection = isOnServers ? { keyFile } : await protectionOf(keyFile, recipient, { platform });
+  for (const kept of [protection.keyFile, options.drillKeyFile]) {
+    if (kept === undefined || !(await isTransientKeyFile(kept, { platform }))) continue;
+    throw usageError(
+      `the servers keep the path of this key and read it again, so it cannot be a pipe such as ${kept}`,
+      "name a regular file that each server has",
+    );
+  }
   const paths = [
     options.directory,
     protection.keyFile,
