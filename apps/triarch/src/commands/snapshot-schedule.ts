@@ -113,7 +113,8 @@ function renderSchedule(platform: Platform, report: ScheduleReport): string {
   return renderTable(["SNAPSHOTS", ""], rows);
 }
 
-function policyRows(platform: Platform, schedule: SnapshotSchedule, { continuous, last }: ScheduleReport): Row[] {
+function policyRows(platform: Platform, schedule: SnapshotSchedule, report: ScheduleReport): Row[] {
+  const { continuous, last } = report;
   const { intervalMs, keepCount, keepAgeMs, keepHourly, keepDaily, keepWeekly, recipients = [], s3, drill } = schedule;
   const thinned = Object.entries({ hourly: keepHourly, daily: keepDaily, weekly: keepWeekly })
     .filter(([, count = 0]) => count > 0)
@@ -127,7 +128,7 @@ function policyRows(platform: Platform, schedule: SnapshotSchedule, { continuous
     ["keep", [keepCount, ...thinned].join(", ")],
   ];
   if (keepAgeMs !== undefined) rows.push(["keep at most", durationText(keepAgeMs)]);
-  if (recipients.length > 0) rows.push(["encrypted for", recipients.join(", ")]);
+  if (recipients.length > 0) rows.push(["encrypted for", (report.recipients ?? recipients).join(", ")]);
   else rows.push(["key file", schedule.keyFile ?? "none: the snapshots are not encrypted"]);
   rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", s3?.url ?? "none"]);
   if (drill !== undefined) rows.push(["drill every", durationText(drill.intervalMs)]);

@@ -1,6 +1,6 @@
 import colours from "picocolors";
 import type { ClusterTarget } from "@triarch/access";
-import { snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
+import { recipientsLine, snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 
@@ -76,6 +76,8 @@ function renderStatus(platform: Platform, status: ClusterStatus): string {
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, platform.clock.nowMs());
   if (snapshots !== undefined) parts.push(`snapshots: ${printable(snapshots)}`);
+  const recipients = status.snapshots && recipientsLine(status.snapshots);
+  if (recipients !== undefined) parts.push(printable(recipients));
   const risks = (status.snapshots?.risks ?? []).map(({ message, remedy }) => `${message}; ${remedy}`);
   const warnings = [...risks, ...(status.warnings ?? [])];
   if (warnings.length > 0)

@@ -34,4 +34,11 @@ export { readClusterObject, readHosts, type NamedHostStatus } from "./cluster/ob
 export { cordonNode, drainNode } from "./nodes/drain.ts";
 export { componentsAndNodes } from "./status/api-status.ts";
 export { hostProblems } from "./status/host-problems.ts";
-export { exportRecoveryKey, readRecoveryKey, type RecoveryExportOptions } from "./credentials/recovery-key.ts";
+export {
+  exportRecoveryKey,
+  readRecoveryKey,
+  type KeyReplacement,
+  type RecoveryExportOptions,
+} from "./credentials/recovery-key.ts";
+export { replaceExposedSecretsKey } from "./credentials/replaced-recovery-key.ts";
+export { recipientsLine } from "./status/backup-recipients.ts";

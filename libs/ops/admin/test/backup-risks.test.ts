@@ -1,4 +1,5 @@
 import t from "tap";
+import { recipientsLine, recipientsOfBackups, replacedKeyRisks } from "../src/status/backup-recipients.ts";
 import { backupRisks } from "../src/status/backup-risks.ts";
 
 const schedule = { intervalMs: 3_600_000, directory: "/backups", keepCount: 24 };
@@ -16,4 +17,21 @@ t.test("the remedy for a recovery key names the upgrade only while the servers r
   t.equal(remedyFor({}), afterUpgrade);
   t.equal(remedyFor({ recoveryKey: { isExported: false } }), remedy);
   t.equal(remedyFor({ recoveryKey: { isExported: true } }), undefined);
+});
+
+t.test("every key that opens new backups is named, and one that may have been replaced is a risk", async (t) => {
+  const recoveryKey = { recipient: "new", isExported: true, isOnServers: false };
+  const encrypted = { ...schedule, recipients: ["own", "new", "former"] };
+  const messages = (...args: Parameters<typeof replacedKeyRisks>) =>
+    replacedKeyRisks(...args).map(({ message }) => message);
+  t.same(recipientsOfBackups(encrypted, recoveryKey), ["own", "new", "former"]);
+  t.match(messages(encrypted, recoveryKey), ["encrypted for former, which may be a replaced recovery key"]);
+  const known = { ...recoveryKey, retired: ["former"] };
+  const recipients = recipientsOfBackups(encrypted, known);
+  t.equal(
+    recipientsLine({ schedule: encrypted, recipients, leader: { recoveryKey } }),
+    "new backups open with: own, new (the recovery key)",
+  );
+  t.same(messages(encrypted, { ...known, isSecretsKeyExposed: true }), []);
+  t.match(messages(schedule, { ...known, isSecretsKeyExposed: true }), ["can still read new Secrets"]);
 });

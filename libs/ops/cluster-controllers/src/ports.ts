@@ -41,6 +41,8 @@ export interface KeyFiles {
   readServiceAccountKey(): Promise<string>;
   /** @returns undefined in a local cluster, whose masters share their files */
   readEnrolledKeys(): Promise<EnrolledKeys | undefined>;
+  /** @returns undefined if this server has none */
+  readSupervisorLog?(): Promise<string | undefined>;
 }
 
 export interface Programs {

@@ -40,6 +40,17 @@ t.test("a new cluster gets its objects and a recovery key, and then writes nothi
   t.strictSame(leader.log, []);
 });
 
+t.test("the recovery keys that 0.4.0 replaced are retired, as far as the log proves it", async (t) => {
+  const [former = "", current = "", later = ""] = ["a", "c", "d"].map((letter) => `age1${letter.repeat(58)}`);
+  const leader = await startedLeader();
+  leader.supervisorLog = [former, former, current, later]
+    .map((key) => `admin exported the recovery key ${key}\n`)
+    .join("");
+  leader.keyring = { ...leader.keyring, recovery: { version: 4, recipient: current, isExported: true } };
+  await leader.run(10);
+  t.strictSame(leader.keyring.recovery, { version: 5, recipient: current, isExported: true, retired: [former] });
+});
+
 t.test("a rotation finishes although the leader changes every 30 s", async (t) => {
   const leader = await startedLeader();
   leader.request("rotation", { id: "r1", keys: ["ca", "secrets"] });

@@ -2,15 +2,16 @@
 // interrupted export with the same file finishes it.
 import { dirname, join } from "node:path";
 import type { ClusterConnection } from "@triarch/access";
-import { generateAgeKey, recipientsOf, syncPath } from "@triarch/backup";
-import { decodeText } from "@triarch/base";
+import type { DestinationRecord } from "@triarch/archive";
+import { generateAgeKey, readIdentities, recipientsOf, syncPath } from "@triarch/backup";
 import { callPeer } from "@triarch/host";
 import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
-import { readRecords } from "../snapshots/records.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
+import { readRecords } from "../snapshots/records.ts";
+import { scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
 
 export interface RecoveryExportOptions {
   /** The servers keep the private half, for scheduled drills. */
@@ -23,6 +24,17 @@ export interface RecoveryExport {
   readonly recipient: string;
   /** The servers that have not confirmed it, each with the reason. */
   readonly unreached: readonly string[];
+  /** Set once a key has been replaced. */
+  readonly replacement?: KeyReplacement | undefined;
+}
+
+export interface KeyReplacement {
+  /** The file also has the former key, because the servers were about to forget it. */
+  readonly hasFormerKey: boolean;
+  /** See `RecoveryKey`. */
+  readonly exposedSecretsKeys: readonly string[];
+  /** Undefined if the servers have not shown in time that their backups use the new key. */
+  readonly backups: ScheduleReport | undefined;
 }
 
 interface KeyPair {
@@ -33,6 +45,8 @@ interface KeyPair {
 /** A server writes its keyring between two passes of its reconciler. */
 const requestTimeoutMs = 30_000;
 const statusWaitMsMax = 5_000;
+/** The first backup for a new key is a whole snapshot. */
+const switchWaitMsMax = 120_000;
 const pollMs = 200;
 
 export async function exportRecoveryKey(
@@ -51,15 +65,42 @@ export async function exportRecoveryKey(
     ? await exportedBefore(cluster.platform, file, current, options)
     : await writeKeyFile(cluster.platform, file, await keyToExport(current, options));
   const identity = options.keep === true ? content : undefined;
-  const exported: RecoveryKey = { version: (current?.version ?? 1) + 1, recipient, identity, isExported: true };
+  const version = (current?.version ?? 1) + 1;
+  const history = await historyAfter(cluster, current, recipient);
+  const exported: RecoveryKey = { version, recipient, identity, isExported: true, ...history };
+  const before = await readBackups(cluster);
   const { key, unreached } = await exchange(cluster, exported);
   if (key?.recipient !== recipient) {
     throw new OperationError("rejected", `another export replaced the recovery key, so ${file} opens no new backup`, {
       remedy: "use the file of that export, or repeat this one with --new and another file",
     });
   }
-  await untilInStatus(cluster, exported);
-  return { recipient, unreached };
+  const { retired = [], exposedSecretsKeys = [] } = exported;
+  const mustSwitch = retired.length > 0 && before !== undefined && unreached.length === 0;
+  // So that a `status` that follows shows it. Without a quorum it does not, and the export is valid all the same.
+  const backups = await untilBackups(
+    cluster,
+    mustSwitch ? switchWaitMsMax : statusWaitMsMax,
+    (now) => showsKey(now, exported) && (!mustSwitch || hasSwitched(before, now)),
+  );
+  if (retired.length === 0) return { recipient, unreached };
+  const hasFormerKey = (await recipientsOf(file, { platform: cluster.platform })).some((own) => retired.includes(own));
+  return { recipient, unreached, replacement: { hasFormerKey, exposedSecretsKeys, backups } };
+}
+
+async function historyAfter(
+  cluster: ClusterConnection,
+  current: RecoveryKey | undefined,
+  recipient: string,
+): Promise<Pick<RecoveryKey, "retired" | "exposedSecretsKeys">> {
+  if (current === undefined) return { retired: [] };
+  if (current.recipient === recipient)
+    return { retired: current.retired, exposedSecretsKeys: current.exposedSecretsKeys };
+  const { current: encrypting, next } = await cluster.readSecretsKeys();
+  return {
+    retired: [...(current.retired ?? []), current.recipient],
+    exposedSecretsKeys: [encrypting, next].filter((name) => name !== undefined),
+  };
 }
 
 /** The newest that a responding server has. */
@@ -68,6 +109,7 @@ export async function readRecoveryKey(cluster: ClusterConnection): Promise<Recov
 }
 
 async function requireOutsideDataDirectory({ platform, directory }: ClusterConnection, file: string): Promise<void> {
+  if (file === "/dev/stdout") throw usageError("the key must be on a disk before the servers forget it", "name a file");
   const folder = await platform.files.realpath(dirname(file)).catch((cause: unknown) => {
     throw cannotWrite(file, cause);
   });
@@ -101,10 +143,11 @@ async function exportedBefore(
   options: RecoveryExportOptions,
 ) {
   const recipients = await recipientsOf(file, { platform }).catch((): string[] => []);
-  if (options.new !== true && current !== undefined && recipients.includes(current.recipient))
-    return { recipient: current.recipient, content: decodeText(await platform.files.readFile(file)) };
+  const isCurrent = current !== undefined && recipients.includes(current.recipient);
+  if (isCurrent && options.new !== true)
+    return { recipient: current.recipient, content: `${(await readIdentities(platform, file)).join("\n")}\n` };
   throw new OperationError("alreadyExists", `${file} exists`, {
-    remedy: "choose another name; backups may depend on that key",
+    remedy: `choose another name; backups may depend on that key${isCurrent ? ". To finish an interrupted export, omit --new" : ""}`,
   });
 }
 
@@ -150,15 +193,38 @@ async function exchange({ platform, servers, adminTls }: ClusterConnection, offe
   });
 }
 
-/** So that a `status` that follows shows it. Without a quorum it does not, and the export is valid all the same. */
-async function untilInStatus(cluster: ClusterConnection, { recipient, identity }: RecoveryKey): Promise<void> {
-  for (
-    const endMs = cluster.platform.clock.monotonicMs() + statusWaitMsMax;
-    cluster.platform.clock.monotonicMs() < endMs;
-    await cluster.platform.timers.sleep(pollMs)
-  ) {
-    const shown = (await readRecords(cluster).catch(() => undefined))?.leader?.recoveryKey;
-    if (shown?.isExported === true && shown.recipient === recipient && shown.isOnServers === (identity !== undefined))
-      return;
+function readBackups(cluster: ClusterConnection): Promise<ScheduleReport | undefined> {
+  return readRecords(cluster).then(
+    (records) => scheduleReportOf(records, cluster),
+    () => undefined,
+  );
+}
+
+/** @returns undefined after the time limit */
+async function untilBackups(
+  cluster: ClusterConnection,
+  waitMsMax: number,
+  isReached: (report: ScheduleReport) => boolean,
+): Promise<ScheduleReport | undefined> {
+  const { clock, timers } = cluster.platform;
+  for (const endMs = clock.monotonicMs() + waitMsMax; clock.monotonicMs() < endMs; await timers.sleep(pollMs)) {
+    const report = await readBackups(cluster);
+    if (report !== undefined && isReached(report)) return report;
   }
+  return undefined;
+}
+
+function showsKey({ leader }: ScheduleReport, { recipient, identity }: RecoveryKey): boolean {
+  const shown = leader?.recoveryKey;
+  return shown?.isExported === true && shown.recipient === recipient && shown.isOnServers === (identity !== undefined);
+}
+
+/** Each export starts a new series of backups that are encrypted with age, and only that series has the new recipients. */
+function hasSwitched(before: ScheduleReport, { schedule, last, destinations = [] }: ScheduleReport): boolean {
+  if (schedule?.recipients === undefined || schedule.recipients.length === 0) return true;
+  const hasFollowed = ({ member, location }: DestinationRecord): boolean =>
+    destinations.some((now) => now.location === location && (now.member === member || location === schedule.s3?.url));
+  // With a shared directory only the leader writes, whichever server that is by now.
+  const writers = before.destinations?.filter(({ restorableFromMs }) => restorableFromMs !== undefined) ?? [];
+  return last?.series !== before.last?.series && (writers.length < 2 || writers.every(hasFollowed));
 }

@@ -30,6 +30,7 @@ import {
   type S3Options,
   type SourceOptions,
 } from "@triarch/recovery";
+import { currentRecipients } from "../credentials/replaced-recovery-key.ts";
 
 export interface SnapshotSaveOptions extends S3Options, ClusterTarget {
   readonly bundle?: boolean;
@@ -52,7 +53,7 @@ export async function saveSnapshot(
   readonly hash: string;
 }> {
   const access = await openCluster(options, { platform });
-  const pack = await packer(access, options);
+  const pack = await packer(access, options, progress);
   const member = await newestMember(access);
   if (member.status.leader === 0n) progress.note(`${member.name} has no leader; its data may be out of date`);
   await using nearby = await scratchIn(
@@ -119,9 +120,11 @@ export async function exportSnapshot(
 
 /** @returns undefined if the snapshot is saved as it is */
 async function packer(
-  { platform, directory }: ClusterConnection,
+  cluster: ClusterConnection,
   { bundle, compress, keyFile, recipient = [] }: SnapshotSaveOptions,
+  progress: Progress,
 ): Promise<((file: string) => Chunks) | undefined> {
+  const { platform, directory } = cluster;
   if (bundle && directory === undefined) {
     throw new OperationError("unsupported", "a bundle contains the CAs' keys, which are not sent to another machine", {
       remedy: "run the command on a server, or omit --bundle",
@@ -137,7 +140,8 @@ async function packer(
       "pass --key-file or --recipient; `triarch snapshot keygen FILE` creates a key",
     );
   }
-  const encrypt = await encrypterOf(protection, { platform });
+  const recipients = await currentRecipients(cluster, protection.recipients, progress);
+  const encrypt = await encrypterOf({ ...protection, recipients }, { platform });
   const attachments = bundle && directory && (await collectAttachments(directory, { platform }));
   return (file) => encrypt(attachments ? gzipped(bundleArchive(file, attachments, { platform })) : content(file));
 }

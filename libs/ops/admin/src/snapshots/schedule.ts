@@ -4,6 +4,7 @@ import { policyOfSpec, specOfPolicy, type BackupPolicy, type BackupRecords, type
 import { cipherOf, type Protection } from "@triarch/backup";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { currentRecipients } from "../credentials/replaced-recovery-key.ts";
 import { policyInEffect, scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 import { changePolicy } from "./change-policy.ts";
@@ -20,8 +21,9 @@ export async function scheduleSnapshots(
   const protection = await asUsage(() => readScheduleFlags(platform, options));
   const cluster = await openCluster(options, { platform });
   let records = await readRecords(cluster);
-  const policy = await asUsage(async () => wantedPolicy(cluster, records, options, protection));
-  if (policy !== undefined) {
+  const wanted = await asUsage(async () => wantedPolicy(cluster, records, options, protection));
+  if (wanted !== undefined) {
+    const policy = { ...wanted, recipients: await currentRecipients(cluster, wanted.recipients, progress) };
     const namesDirectory = options.directory !== undefined;
     const proposal = { id: platform.random.uuid(), policy, basedOn: records.policyRevision, namesDirectory };
     records = await progress.step("Checking on every server", () => changePolicy(cluster, proposal, signal));

@@ -2,9 +2,16 @@
 import type { BackupRecords, SnapshotSchedule } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
 import type { Deployment } from "../deployment/deployment.ts";
+import { replacedKeyRisks } from "./backup-recipients.ts";
 
 export interface BackupRisk {
-  readonly code: "noBackups" | "recoveryKeyNotExported" | "backupsOnlyOnServers" | "retentionHeld" | "bucketLocked";
+  readonly code:
+    | "noBackups"
+    | "recoveryKeyNotExported"
+    | "backupsOnlyOnServers"
+    | "retentionHeld"
+    | "bucketLocked"
+    | "replacedKeyOpensBackups";
   readonly message: string;
   readonly remedy: string;
 }
@@ -28,7 +35,7 @@ function lossRisks(schedule: SnapshotSchedule | undefined, { leader }: Records):
     const message = "no backups are scheduled: if all servers are lost, so is every object and Secret";
     return [{ code: "noBackups", message, remedy: "run `triarch snapshot schedule --every 6h`" }];
   }
-  const risks: BackupRisk[] = [];
+  const risks: BackupRisk[] = replacedKeyRisks(schedule, leader?.recoveryKey);
   if (leader?.recoveryKey?.isExported !== true) {
     const loss =
       cipherOf(schedule) === undefined

@@ -14,6 +14,7 @@ import {
 } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
 import { durationText } from "@triarch/operation";
+import { recipientsOfBackups } from "./backup-recipients.ts";
 import { backupRisks, type BackupRisk } from "./backup-risks.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
@@ -30,6 +31,8 @@ export interface ScheduleReport {
   /** Absent in a local cluster. */
   readonly leader?: LeaderRecord | undefined;
   readonly risks?: readonly BackupRisk[];
+  /** Every public key of age that opens new backups. So does `schedule.keyFile`. */
+  readonly recipients?: readonly string[];
 }
 
 /** A backup is stale when two in a row are missing. This covers the time that one takes. */
@@ -60,6 +63,7 @@ export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnect
     drill,
     leader,
     risks: backupRisks(schedule, records, deployment),
+    recipients: recipientsOfBackups(schedule, leader?.recoveryKey),
   };
 }
 

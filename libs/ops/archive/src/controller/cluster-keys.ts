@@ -12,6 +12,15 @@ export interface KeyFiles {
   readonly recoveryKey: RecoveryKeyState | undefined;
 }
 
+/** The part of the supervisor's keyring that the backups read. */
+interface StoredKeyring {
+  readonly secrets?: { readonly current?: string };
+  readonly recovery?: Pick<RecoveryKeyState, "recipient" | "isExported" | "retired"> & {
+    readonly identity?: string;
+    readonly exposedSecretsKeys?: readonly string[];
+  };
+}
+
 const keyringName = "pki/keyring.json";
 const ledgerName = "pki/ledger.json";
 /** Every other file changes rarely, and usually together with one of those that are polled. */
@@ -54,9 +63,17 @@ export class ClusterKeys {
 }
 
 export function recoveryKeyIn(files: KeyFiles["files"]): RecoveryKeyState | undefined {
-  type Keyring = { readonly recovery?: { recipient: string; identity?: string; isExported: boolean } };
-  const key = decodeRecord<Keyring>(files.get(keyringName))?.recovery;
-  return key && { recipient: key.recipient, isExported: key.isExported, isOnServers: key.identity !== undefined };
+  const { recovery, secrets } = decodeRecord<StoredKeyring>(files.get(keyringName)) ?? {};
+  if (recovery === undefined) return undefined;
+  const { recipient, identity, isExported, retired, exposedSecretsKeys = [] } = recovery;
+  const isExposed = exposedSecretsKeys.some((name) => name === secrets?.current);
+  return {
+    recipient,
+    isExported,
+    isOnServers: identity !== undefined,
+    ...(retired && { retired }),
+    ...(isExposed && { isSecretsKeyExposed: true }),
+  };
 }
 
 async function versionOf(platform: Platform, path: string): Promise<string> {

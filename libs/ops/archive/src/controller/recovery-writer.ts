@@ -1,7 +1,7 @@
 // Keeps a current recovery file beside the series. It is encrypted for the recovery key and for the policy's own keys,
 // so that whichever opens the snapshots also yields the newest keys and revocations.
 import { isDeepStrictEqual } from "node:util";
-import type { Cipher, Protection } from "@triarch/backup";
+import { withoutReplacedKeys, type Cipher, type Protection } from "@triarch/backup";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
@@ -69,7 +69,8 @@ export class RecoveryWriter {
   async #write(content: RecoveryContent, recoveryKey: RecoveryKeyState | undefined): Promise<StoredFile[]> {
     const { schedule, series, store, clock, directory, transfers } = this.#context;
     const { keyFile } = schedule;
-    const recipients = new Set(schedule.recipients);
+    // The session may have begun before the recovery key was replaced.
+    const recipients = new Set(withoutReplacedKeys(schedule.recipients ?? [], recoveryKey));
     if (recoveryKey !== undefined) recipients.add(recoveryKey.recipient);
     const files = new Map(content.files);
     const protections = new Map<Cipher, Protection>();

@@ -1,7 +1,7 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { cipherOf, protectionId, readBundle, type BundleDescription } from "@triarch/backup";
+import { cipherOf, protectionId, readBundle, withoutReplacedKeys, type BundleDescription } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import type { RetentionScope } from "../catalog/retention.ts";
 import { isRetentionHeld } from "../policy/records.ts";
@@ -64,7 +64,10 @@ export async function bundleOf(
   return readDescription(platform, installation);
 }
 
-/** Once it has been exported, the recovery key also opens the backups that are encrypted for the operator's keys. */
+/**
+ * Once it has been exported, the recovery key also opens the backups that are encrypted for the operator's keys. A key
+ * that it replaced does not, even if the policy names it.
+ */
 export async function withRecoveryRecipient(
   platform: Platform,
   schedule: SnapshotSchedule,
@@ -73,7 +76,7 @@ export async function withRecoveryRecipient(
   if (installation === undefined || cipherOf(schedule) !== "age") return schedule;
   const key = recoveryKeyIn(await readBundle(await readDescription(platform, installation), { platform }));
   if (key?.isExported !== true) return schedule;
-  return { ...schedule, recipients: [...new Set(schedule.recipients).add(key.recipient)] };
+  return { ...schedule, recipients: withoutReplacedKeys([...(schedule.recipients ?? []), key.recipient], key) };
 }
 
 export function retentionScope({ series, clock, store }: SeriesContext): RetentionScope {

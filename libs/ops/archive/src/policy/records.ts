@@ -103,6 +103,10 @@ export interface RecoveryKeyState {
   readonly isExported: boolean;
   /** The private half. */
   readonly isOnServers: boolean;
+  /** The public halves of the keys that it replaced. Absent if 0.4.0, which did not record them, exported it last. */
+  readonly retired?: readonly string[] | undefined;
+  /** New Secrets are still encrypted with a key that a replaced recovery key finds in the older backups. */
+  readonly isSecretsKeyExposed?: true | undefined;
 }
 
 export type RowReader = (key: string) => { readonly value: Uint8Array; readonly modRevision: number } | undefined;

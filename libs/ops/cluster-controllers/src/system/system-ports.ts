@@ -11,7 +11,7 @@ import {
   type ClusterPaths,
   type Topology,
 } from "@triarch/host-files";
-import { addToLedger, readLedger } from "@triarch/pki";
+import { addToLedger, readLedger, readOptionalFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { ControllerPorts, KeyFiles, StorePort } from "../ports.ts";
 import { execProvider } from "./exec-provider.ts";
@@ -54,5 +54,6 @@ function keyFiles(platform: Platform, paths: ClusterPaths): KeyFiles {
     readAuthority: (name) => requireKeyPair(paths, name, { platform }),
     readServiceAccountKey: () => platform.files.readFile(join(paths.pki, "sa.key"), "utf8"),
     readEnrolledKeys: () => readEnrolledKeys(platform, paths.root),
+    readSupervisorLog: () => readOptionalFile(join(paths.logs, "supervisor.log"), { platform }),
   };
 }

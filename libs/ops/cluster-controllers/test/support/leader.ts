@@ -14,6 +14,7 @@ const storeId = "f00d";
 const ca = await createCa({ commonName: "ca", nowMs: new ManualClock().nowMs(), validityDays: 365 });
 
 export class Leader {
+  supervisorLog: string | undefined;
   readonly api = new MemoryApi();
   readonly clock = new ManualClock();
   readonly log: string[] = [];
@@ -152,6 +153,7 @@ export class Leader {
         readAuthority: () => Promise.resolve(ca),
         readServiceAccountKey: () => Promise.resolve(ca.keyPem),
         readEnrolledKeys: () => Promise.resolve(undefined),
+        readSupervisorLog: () => Promise.resolve(this.supervisorLog),
       },
       programs: {
         runDrill: (name) => effect(`drill ${name}`),

@@ -175,6 +175,9 @@ function validated(keyring: Keyring): Keyring {
 
 export function isRecoveryKey(value: unknown): value is RecoveryKey {
   const { version, recipient, identity = "", isExported } = Object(value) as Record<string, unknown>;
+  const { retired = [], exposedSecretsKeys = [] } = Object(value) as Record<string, unknown>;
+  const isNames = (list: unknown): boolean => Array.isArray(list) && list.every((name) => typeof name === "string");
+  if (!isNames(retired) || !isNames(exposedSecretsKeys)) return false;
   const hasRecipient = typeof recipient === "string" && /^age1[\da-z]{58}$/.test(recipient);
   return (
     Number.isSafeInteger(version) && hasRecipient && typeof identity === "string" && typeof isExported === "boolean"

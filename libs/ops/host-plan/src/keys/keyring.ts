@@ -56,6 +56,10 @@ export interface RecoveryKey {
   /** The private half, as the content of a key file. An export removes it, unless the operator keeps it. */
   readonly identity?: string | undefined;
   readonly isExported: boolean;
+  /** The public halves of the keys that it replaced, for which nothing is encrypted. Absent in a key of 0.4.0. */
+  readonly retired?: readonly string[] | undefined;
+  /** The names of the Secrets' keys that were in use when it replaced a key, which finds them in any older backup. */
+  readonly exposedSecretsKeys?: readonly string[] | undefined;
 }
 
 export interface KeyRecipients {
