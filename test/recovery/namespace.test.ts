@@ -6,12 +6,14 @@ import t from "tap";
 import type { PersistentVolume, PersistentVolumeClaim, Secret } from "@triarch/apimachinery";
 import { restoreNamespace } from "@triarch/recovery";
 import { TestCluster } from "../support/cluster.ts";
+import { needsHelm } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
+import { inventoryDefinition, Twin } from "./namespace-twins.ts";
 
-t.setTimeout(300_000);
+t.setTimeout(480_000);
 const cluster = await TestCluster.create({ runtime: "hollow", basePort: 20_400, masters: 1, workers: 1 });
 t.teardown(() => cluster.destroy());
-await cluster.up();
+await cluster.up(["--load-balancer-pool=198.51.100.10-198.51.100.19"]);
 const backup = cluster.file("s.db");
 const shop = (command: string): Promise<string> => cluster.mustKubectl(["-n", "shop", ...command.split(" ")]);
 const uidOf = (object: string): Promise<string> => shop(`get ${object} -o jsonpath={.metadata.uid}`);
@@ -32,10 +34,10 @@ async function fileOf(claim: string): Promise<string> {
   return join((await cluster.get<PersistentVolume>("pv", name)).spec!.local!.path, "file");
 }
 
-async function interruptAfter(last: string): Promise<void> {
+async function interruptAfter(last: string, namespace = "shop", file = backup): Promise<void> {
   const stop = new AbortController();
-  const options = { dataDir: cluster.dataDir, namespace: "shop" };
-  await restoreNamespace(backup, options, ({ label }) => label === last && stop.abort(), stop.signal).catch(
+  const options = { dataDir: cluster.dataDir, namespace };
+  await restoreNamespace(file, options, ({ label }) => label === last && stop.abort(), stop.signal).catch(
     (error: unknown) => {
       if (error !== stop.signal.reason) throw error;
     },
@@ -125,3 +127,44 @@ t.test("a StatefulSet waits for its claims, and a claim whose data is gone is re
   t.notOk(existsSync(await fileOf("data-db-0")));
   t.equal(await readFile(await fileOf("data-db-1"), "utf8"), "data-db-1");
 });
+
+const twinOptions = { timeout: 240_000, skip: needsHelm("4") };
+t.test(
+  "the tools that own a restored namespace cannot tell it from one that was never deleted",
+  twinOptions,
+  async (t) => {
+    const twins = [new Twin(cluster, "twin-restored"), new Twin(cluster, "twin-original")] as const;
+    const [restored, original] = twins;
+    const file = cluster.file("twins.db");
+    const restoreTwin = () => cluster.triarch(["snapshot", "restore", file, "--namespace", restored.name]);
+    await apply(inventoryDefinition);
+    await shop("wait crd/inventories.example.test --for condition=Established");
+    for (const twin of twins) {
+      await twin.kubectl(`create namespace ${twin.name}`);
+      await twin.deploy(1);
+      await twin.operate();
+    }
+    const identity = await restored.identity();
+    await cluster.mustTriarch(["snapshot", "save", file]);
+    await restored.kubectl(`delete namespace ${restored.name}`);
+    await interruptAfter("services/admin", restored.name, file);
+    const result = await restoreTwin();
+    t.match(result, { exitCode: 0 });
+    t.notMatch(result.stdout, "differs");
+    t.equal(await restored.identity(), identity, "the addresses, and the end of the Job");
+    t.strictSame(await restored.content(), await original.content());
+    t.strictSame(await restored.deploy(2), await original.deploy(2), "the next release prints the same");
+    t.strictSame(await restored.content(), await original.content(), "and has the same effect");
+
+    // The new Service gets the pool's first address, which was that of `web`.
+    await restored.kubectl(`delete namespace ${restored.name}`);
+    await original.kubectl("create service loadbalancer newcomer --tcp=443");
+    await original.kubectl("wait service/newcomer --for=jsonpath={.status.loadBalancer.ingress[0].ip}=198.51.100.10");
+    const taken = await restoreTwin();
+    t.match(taken, {
+      exitCode: 1,
+      stdout: /services\/web FAILED.* had the address 198.51.100.10, and has 198.51.100.14/,
+    });
+    t.notMatch(taken.stdout, "services/admin FAILED");
+  },
+);

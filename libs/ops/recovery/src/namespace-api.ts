@@ -69,22 +69,31 @@ export class NamespaceApi {
   }
 
   /** Applies a merge patch, provided that the object is still at the version that the caller read. */
-  async patch(collection: string, live: JsonObject, patch: MergePatch): Promise<void> {
+  async patch(collection: string, live: JsonObject, patch: MergePatch, subresource?: "status"): Promise<void> {
+    const path = pathOf(collection, metadataField(live, "name"));
     await this.#send({
       method: "PATCH",
-      path: pathOf(collection, metadataField(live, "name")),
+      path: subresource === undefined ? path : `${path}/${subresource}`,
       body: { ...patch, metadata: { ...patch.metadata, resourceVersion: metadataField(live, "resourceVersion") } },
       headers: { "content-type": "application/merge-patch+json" },
     });
   }
 
-  /** Reads and patches the object, again after a conflict. An object that is gone is left to the final comparison. */
-  async update(item: SavedObject, patchFor: (live: JsonObject) => MergePatch): Promise<void> {
+  /**
+   * Reads and patches the object, again after a conflict. An object that is gone is left to the final comparison.
+   * @param patchFor returns undefined to leave the object as it is
+   */
+  async update(
+    item: SavedObject,
+    patchFor: (live: JsonObject) => MergePatch | undefined,
+    subresource?: "status",
+  ): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const live = await this.find(item);
-      if (live === undefined) return;
+      const patch = live && patchFor(live);
+      if (live === undefined || patch === undefined) return;
       try {
-        return await this.patch(this.collectionOf(item), live, patchFor(live));
+        return await this.patch(this.collectionOf(item), live, patch, subresource);
       } catch (error) {
         if (!(error instanceof Rejection && error.isConflict) || attempt === updateAttemptsMax) throw error;
       }

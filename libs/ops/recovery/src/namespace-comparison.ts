@@ -2,13 +2,14 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import type { NamespaceApi } from "./namespace-api.ts";
-import { awaitsBinding, differenceOf, type NamespaceDifference } from "./namespace-differences.ts";
+import { awaitsAddress, awaitsBinding, differenceOf, type NamespaceDifference } from "./namespace-differences.ts";
 import { isClaim, isControlled, labelOf, type SavedObject } from "./namespace-plan.ts";
+import { savedAddressesOf } from "./namespace-status-plan.ts";
 
 const bindingPollMs = 100;
-/** For all claims together: about half a minute. */
+/** For all claims and load balancers together: about half a minute. */
 const bindingPollsMax = 300;
-/** Nothing tells when an operator has reconciled its custom resource, so it gets this long. */
+/** Nothing tells when an operator has reconciled its custom resource, or a controller accepted an address, so it gets this long. */
 const operatorDelayMs = 2_000;
 
 /** Also reports the objects without a controller that the backup lacks, among the resources that were restored. */
@@ -45,7 +46,12 @@ async function settle(
     while (awaitsBinding(claim, (await api.find(claim)) ?? {}) && polls++ < bindingPollsMax)
       await platform.timers.sleep(bindingPollMs, { signal });
   }
-  if (restored.some(({ resource }) => resource.kind === undefined))
+  const loadBalancers = restored.filter((item) => savedAddressesOf(item).length > 0);
+  for (const service of loadBalancers) {
+    while (awaitsAddress(service, (await api.find(service)) ?? {}) && polls++ < bindingPollsMax)
+      await platform.timers.sleep(bindingPollMs, { signal });
+  }
+  if (loadBalancers.length > 0 || restored.some(({ resource }) => resource.kind === undefined))
     await platform.timers.sleep(operatorDelayMs, { signal });
 }
 

@@ -1,11 +1,12 @@
 // How a live object differs from the saved one, and whether that defeats the restore. No effects.
 import { objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
 import { forCreation, holdsData, isControlled, ownersOf, volumeNameOf, type SavedObject } from "./namespace-plan.ts";
+import { addressesOf, savedAddressesOf } from "./namespace-status-plan.ts";
 import { diffObjects, type FieldChange } from "./object-diff.ts";
 import { metadataField } from "./stored-objects.ts";
 
 export interface NamespaceDifference {
-  /** It names fields and never their values, which may be secret. */
+  /** It names fields and addresses, and no other values, which may be secret. */
   readonly description: string;
   readonly matters: boolean;
 }
@@ -23,8 +24,8 @@ export function differenceOf(item: SavedObject, live: JsonObject | undefined): N
   const isDerived = isControlled(item.object) && !holdsData(item);
   if (live === undefined || metadataField(live, "deletionTimestamp") !== "")
     return { description: "it has been deleted again", matters: !isDerived };
-  const volume = volumeDifference(item, live);
-  if (volume !== undefined) return { description: volume, matters: true };
+  const lost = volumeDifference(item, live) ?? addressDifference(item, live);
+  if (lost !== undefined) return { description: lost, matters: true };
   const changes = changedFields(item, live);
   const paths = changes.map(({ path }) => path);
   if (ownerNames(item.object) !== ownerNames(live)) paths.push(".metadata.ownerReferences");
@@ -44,6 +45,19 @@ export function changedFields(item: SavedObject, live: JsonObject): readonly Fie
 /** Whether a claim that was bound in the backup names the same volume, but is not bound to it. */
 export function awaitsBinding(item: SavedObject, live: JsonObject): boolean {
   return wasBound(item) && volumeNameOf(live) === volumeNameOf(item.object) && !isBound(live);
+}
+
+/** Whether a load balancer that had an address in the backup has none yet. */
+export function awaitsAddress(item: SavedObject, live: JsonObject): boolean {
+  const isLoadBalancer = textAt(objectAt(live, "spec"), "type") === "LoadBalancer";
+  return isLoadBalancer && savedAddressesOf(item).length > 0 && addressesOf(live).length === 0;
+}
+
+function addressDifference(item: SavedObject, live: JsonObject): string | undefined {
+  const [saved, current] = [savedAddressesOf(item), addressesOf(live)];
+  if (saved.every((address) => current.includes(address))) return undefined;
+  const change = `its load balancer had the address ${saved.join(", ")}, and has ${current.join(", ") || "none"}`;
+  return `${change}; update what refers to it, or free that address, delete this Service and restore again`;
 }
 
 function volumeDifference(item: SavedObject, live: JsonObject): string | undefined {

@@ -2,6 +2,7 @@
 import { deepEqual, type JsonObject } from "@triarch/apimachinery";
 import { Rejection, type NamespaceApi } from "./namespace-api.ts";
 import { changedFields } from "./namespace-differences.ts";
+import { restoredManagers } from "./namespace-managers.ts";
 import { OwnerLinks } from "./namespace-owners.ts";
 import {
   annotated,
@@ -9,14 +10,19 @@ import {
   hasAnnotation,
   holdsData,
   isConfiguration,
+  isFinishedJob,
   labelOf,
   mayGenerateData,
   restoringAnnotation,
+  statusAnnotation,
+  suspended,
   unlinkedAnnotation,
   withoutTakenAllocation,
   withoutVolume,
   type SavedObject,
 } from "./namespace-plan.ts";
+import { restoredStatus } from "./namespace-status-plan.ts";
+import { restoreStatus } from "./namespace-status.ts";
 import type { VolumeOutcome } from "./namespace-volumes.ts";
 import { metadataField } from "./stored-objects.ts";
 
@@ -62,6 +68,16 @@ export class ObjectRestorer {
     this.#newNamespace = undefined;
   }
 
+  /** Call it after the last other write to the object, which would make the restore a manager again. */
+  async restoreManagers(item: SavedObject): Promise<void> {
+    await this.#attempt(item, () =>
+      this.#options.api.update(item, (live) => {
+        const managedFields = restoredManagers(item.object, live);
+        return managedFields && { metadata: { managedFields } };
+      }),
+    );
+  }
+
   async #attempt(item: SavedObject, work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -84,6 +100,7 @@ export class ObjectRestorer {
         ? await this.#create(item, await this.#bodyOf(item, volume, notes), notes)
         : { live: existing, isNew: false };
     if (item.resource.kind === "Namespace" && hasAnnotation(live, restoringAnnotation)) this.#newNamespace = item;
+    if (hasAnnotation(live, statusAnnotation)) await this.#attempt(item, () => restoreStatus(api, item));
     if (hasAnnotation(live, unlinkedAnnotation)) {
       this.#links.awaitOwners(item);
       if (!isNew) await this.#links.link(item);
@@ -105,6 +122,8 @@ export class ObjectRestorer {
     notes.push(...missing.map((owner) => `dropped the reference to the missing owner ${owner}`));
     let body = forCreation(item, owners);
     if (volume?.kind === "empty") body = withoutVolume(body);
+    if (isFinishedJob(item)) body = suspended(body);
+    if (restoredStatus(item) !== undefined) body = annotated(body, statusAnnotation);
     if (item.resource.kind === "Namespace") body = annotated(body, restoringAnnotation);
     return isComplete ? body : annotated(body, unlinkedAnnotation);
   }

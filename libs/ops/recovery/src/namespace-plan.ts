@@ -2,6 +2,7 @@
 import {
   childOf,
   deepCopy,
+  deepEqual,
   isObject,
   listAt,
   objectAt,
@@ -21,6 +22,8 @@ export interface SavedObject {
 export const restoringAnnotation = "triarch.dev/restoring";
 /** On a restored object that still lacks an owner reference. */
 export const unlinkedAnnotation = "triarch.dev/restoring-owners";
+/** On a restored object that still lacks its saved status. */
+export const statusAnnotation = "triarch.dev/restoring-status";
 
 const configurationKinds = ["ServiceAccount", "Secret", "ConfigMap"];
 const otherBuiltIn = "(built-in)";
@@ -41,7 +44,15 @@ const kindOrder = [
   "ResourceQuota",
 ];
 const ownerDepthMax = 32;
-const serverFields = ["uid", "resourceVersion", "creationTimestamp", "generation", "selfLink", "ownerReferences"];
+const serverFields = [
+  "uid",
+  "resourceVersion",
+  "creationTimestamp",
+  "generation",
+  "selfLink",
+  "ownerReferences",
+  "managedFields",
+];
 
 /** `deployments.apps/web` */
 export function labelOf({ resource, object }: SavedObject): string {
@@ -131,19 +142,25 @@ function ephemeralClaimsOf({ resource, object }: SavedObject): readonly string[]
     .map((volume) => `${metadataField(object, "name")}-${textAt(volume, "name")}`);
 }
 
-function skipReason(
-  { resource: { kind }, object }: SavedObject,
-  selectingServices: ReadonlySet<string>,
-): string | undefined {
-  const status = objectAt(object, "status") ?? {};
+export function isFinishedJob({ resource, object }: SavedObject): boolean {
   const hasEnded = (condition: JsonObject): boolean =>
     condition["status"] === "True" && ["Complete", "Failed"].includes(textAt(condition, "type"));
+  const conditions = listAt(objectAt(object, "status") ?? {}, "conditions");
+  return resource.kind === "Job" && conditions.filter(isObject).some(hasEnded);
+}
+
+function skipReason(item: SavedObject, selectingServices: ReadonlySet<string>): string | undefined {
+  const { object } = item;
+  const { kind } = item.resource;
+  const status = objectAt(object, "status") ?? {};
   if (metadataField(object, "deletionTimestamp") !== "") return "it was being deleted";
   if ((kind === "Pod" || kind === "EndpointSlice") && isControlled(object)) return "its controller recreates it";
   if (kind === "Endpoints" && selectingServices.has(metadataField(object, "name")))
     return "its controller recreates it";
   if (kind === "Pod" && ["Succeeded", "Failed"].includes(textAt(status, "phase"))) return "it had finished";
-  if (kind === "Job" && listAt(status, "conditions").filter(isObject).some(hasEnded)) return "it had finished";
+  // Any other finished Job is restored as such, or the next apply of its manifest would run it again.
+  const expires = isControlled(object) || objectAt(object, "spec")?.["ttlSecondsAfterFinished"] !== undefined;
+  if (isFinishedJob(item) && expires) return "it had finished";
   return undefined;
 }
 
@@ -153,7 +170,7 @@ export function forCreation({ resource: { kind }, object }: SavedObject, owners:
   const metadata = childOf(body, "metadata");
   removeFields(metadata, serverFields);
   if (isObject(metadata["annotations"]))
-    removeFields(childOf(metadata, "annotations"), [restoringAnnotation, unlinkedAnnotation]);
+    removeFields(childOf(metadata, "annotations"), [restoringAnnotation, unlinkedAnnotation, statusAnnotation]);
   if (owners.length > 0) metadata["ownerReferences"] = owners.map(deepCopy);
   if (kind !== undefined) delete body["status"];
   if (kind === "Pod") removeFields(childOf(body, "spec"), ["nodeName", "ephemeralContainers"]);
@@ -166,7 +183,10 @@ export function forCreation({ resource: { kind }, object }: SavedObject, owners:
   if (kind === "Job" && childOf(body, "spec")["manualSelector"] !== true) {
     const spec = childOf(body, "spec");
     delete spec["selector"];
-    for (const labelled of [metadata, childOf(childOf(spec, "template"), "metadata")]) {
+    const template = childOf(childOf(spec, "template"), "metadata");
+    // A Job without labels gets those of its template, with the new UID.
+    if (deepEqual(childOf(metadata, "labels"), childOf(template, "labels"))) metadata["labels"] = {};
+    for (const labelled of [metadata, template]) {
       removeFields(childOf(labelled, "labels"), ["controller-uid", "batch.kubernetes.io/controller-uid"]);
     }
   }
@@ -179,6 +199,10 @@ export function withoutVolume(claim: JsonObject): JsonObject {
   removeFields(childOf(body, "spec"), ["volumeName"]);
   removeFields(childOf(childOf(body, "metadata"), "annotations"), Object.values(volumeAnnotations));
   return body;
+}
+
+export function suspended(job: JsonObject): JsonObject {
+  return { ...job, spec: { ...objectAt(job, "spec"), suspend: true } };
 }
 
 export function annotated(object: JsonObject, annotation: string): JsonObject {

@@ -6,6 +6,7 @@ import { OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { NamespaceApi } from "./namespace-api.ts";
 import { compareNamespace } from "./namespace-comparison.ts";
+import { restoreManager } from "./namespace-managers.ts";
 import { ObjectRestorer, type ObjectOutcome } from "./namespace-objects.ts";
 import {
   inCreationOrder,
@@ -16,6 +17,8 @@ import {
   volumeNameOf,
   type SavedObject,
 } from "./namespace-plan.ts";
+import { withKeptAddressesFirst } from "./namespace-status-plan.ts";
+import { takenAddresses } from "./namespace-status.ts";
 import { reserveVolumes } from "./namespace-volumes.ts";
 import { belongsTo, openObjects, type ObjectSourceOptions, type SnapshotObjects } from "./snapshot-objects.ts";
 import { metadataField } from "./stored-objects.ts";
@@ -49,11 +52,12 @@ export async function restoreNamespace(
   const access = await openCluster(options, { platform });
   const backup = await readNamespace(platform, file, options, report, signal);
   await using cleanup = new AsyncDisposableStack();
-  const client = cleanup.adopt(await access.connect("triarch-restore"), (opened) => opened.close());
+  const client = cleanup.adopt(await access.connect(restoreManager), (opened) => opened.close());
   const api = new NamespaceApi(client, options.namespace);
   const dryRun = options.dryRun === true;
   const skipped = skipReasons(backup.saved);
-  const planned = inCreationOrder(backup.saved.filter((item) => !skipped.has(item)));
+  const ordered = inCreationOrder(backup.saved.filter((item) => !skipped.has(item)));
+  const planned = withKeptAddressesFirst(ordered, await takenAddresses(api, ordered));
   const restorer = new ObjectRestorer({ api, planned, dryRun, report });
 
   const comesFirst = (item: SavedObject): boolean => item.resource.kind === "Namespace" || isConfiguration(item);
@@ -74,8 +78,13 @@ export async function restoreNamespace(
   }
   for (const [item, reason] of skipped) report({ label: labelOf(item), outcome: `skipped: ${reason}` });
 
+  if (dryRun) return { failed: restorer.failed.size };
+  for (const item of planned) {
+    signal?.throwIfAborted();
+    await restorer.restoreManagers(item);
+  }
+
   let failed = restorer.failed.size;
-  if (dryRun) return { failed };
   const restored = planned.filter((item) => !restorer.failed.has(item));
   for await (const { label, description, matters } of compareNamespace(
     platform,

@@ -1,0 +1,42 @@
+// Writes the status that a restored object gets back. The object has `statusAnnotation` until that is done.
+import { objectAt, type JsonObject } from "@triarch/apimachinery";
+import type { NamespaceApi } from "./namespace-api.ts";
+import { managersOf } from "./namespace-managers.ts";
+import { isFinishedJob, statusAnnotation, type SavedObject } from "./namespace-plan.ts";
+import { addressesOf, poolAddressesOf, restoredStatus } from "./namespace-status-plan.ts";
+import { metadataField } from "./stored-objects.ts";
+
+export async function restoreStatus(api: NamespaceApi, item: SavedObject): Promise<void> {
+  const status = restoredStatus(item);
+  if (status !== undefined && (await areAddressesFree(api, item))) {
+    const isOutdated = (live: JsonObject): boolean => item.resource.kind === undefined && hasStatusWriter(live);
+    await api.update(item, (live) => (isOutdated(live) ? undefined : { status }), "status");
+  }
+  // The Job was created suspended. Now that it has finished, its controller starts no pod.
+  const spec = isFinishedJob(item) ? { spec: { suspend: objectAt(item.object, "spec")?.["suspend"] ?? false } } : {};
+  await api.update(item, () => ({ ...spec, metadata: { annotations: { [statusAnnotation]: null } } }));
+}
+
+/** The addresses of the load balancers in all namespaces, except those of the saved Services themselves. */
+export async function takenAddresses(api: NamespaceApi, own: readonly SavedObject[]): Promise<ReadonlySet<string>> {
+  const taken = new Set<string>();
+  const ownKeys = new Set(own.filter((item) => poolAddressesOf(item).length > 0).map(({ object }) => keyOf(object)));
+  if (ownKeys.size === 0) return taken;
+  for await (const service of api.list("/api/v1/services"))
+    if (!ownKeys.has(keyOf(service))) for (const address of addressesOf(service)) taken.add(address);
+  return taken;
+}
+
+async function areAddressesFree(api: NamespaceApi, item: SavedObject): Promise<boolean> {
+  const taken = await takenAddresses(api, [item]);
+  return !poolAddressesOf(item).some((address) => taken.has(address));
+}
+
+/** Its operator is running, and has written a newer status. */
+function hasStatusWriter(live: JsonObject): boolean {
+  return managersOf(live).some(({ subresource }) => subresource === "status");
+}
+
+function keyOf(object: JsonObject): string {
+  return `${metadataField(object, "namespace")}/${metadataField(object, "name")}`;
+}
