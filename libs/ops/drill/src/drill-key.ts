@@ -11,7 +11,8 @@ export type DrillKey =
   | { readonly kind: "found"; readonly keyFile: string | undefined }
   /** The operator has it, but not here. */
   | { readonly kind: "elsewhere"; readonly reason: string }
-  | { readonly kind: "notExported" };
+  /** The backups are not encrypted, so all but the keys beside them can be checked. */
+  | { readonly kind: "missing"; readonly reason: string };
 
 /** @param scratchDir private, and removed by the caller */
 export async function findDrillKey(
@@ -31,7 +32,9 @@ export async function findDrillKey(
   if (cipherOf(schedule) !== undefined)
     return { kind: "elsewhere", reason: "needs --key-file, because the backups are encrypted" };
   if (!preparesForLoss) return { kind: "found", keyFile: undefined };
-  if (recovery?.isExported !== true) return { kind: "notExported" };
-  const reason = "needs the recovery key: pass --key-file, or run `triarch recovery-key export FILE --keep` with it";
-  return { kind: "elsewhere", reason };
+  const reason =
+    recovery?.isExported === true
+      ? "the drill did not have the recovery key; pass --key-file, or run `triarch recovery-key export FILE --keep` with it"
+      : "the recovery key is only on the servers, so after their loss the backups restore no Secret; run `triarch recovery-key export FILE`";
+  return { kind: "missing", reason };
 }

@@ -21,7 +21,8 @@ type Connector = Pick<ClusterConnection, "connect">;
 export function recordOf(report: DrillReport, window: string | undefined): DrillRecord {
   const { startedAt, durationMs, result, checks } = report;
   const reasons = checks.filter((check) => result !== "passed" && check.result === result);
-  const message = reasons.map(({ name, detail }) => (result === "failed" ? `${name}: ${detail}` : detail)).join("; ");
+  const details = reasons.map(({ name, detail }) => (result === "failed" ? `${name}: ${detail}` : detail));
+  const message = details.length > 0 ? details.join("; ") : (report.unproven ?? "");
   const measured = (Object.keys(figureLabels) as Figure[]).flatMap((figure) => {
     const value = report[figure];
     return value === null ? [] : [[figure, value] as const];

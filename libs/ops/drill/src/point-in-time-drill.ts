@@ -1,5 +1,5 @@
 // Proves the stored backup: restores it into a scratch cluster, and compares it with what the real cluster held.
-// The restore takes nothing from the running cluster.
+// With the recovery key, the restore takes nothing from the running cluster. Without it, it borrows the keys of Secrets.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,7 +9,7 @@ import { backupKeys, encodeRecord, isQuietKey, type DrillRecord, type SnapshotSc
 import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
 import { liveRows } from "@triarch/etcd-server";
-import { durationText, messageOf, OperationError } from "@triarch/operation";
+import { durationText, messageOf } from "@triarch/operation";
 import {
   downloadSnapshot,
   newestMember,
@@ -38,8 +38,7 @@ export interface PointInTimeOptions extends RunOptions {
 
 /** Archived changes are at most this far behind. */
 const lagMsMax = 2_000;
-const notExported =
-  "the recovery key is only on the servers, so after their loss the backups restore no Secret; run `triarch recovery-key export FILE`";
+const keysCheckName = "keys and revocations";
 
 /** The result is also stored in the cluster, for `triarch status` and the alerts. */
 export async function runPointInTimeDrill(
@@ -63,8 +62,10 @@ export async function runPointInTimeDrill(
     await using copy = await ScratchCopy.create(access, options);
     const key = await findDrillKey(access, schedule, { given: options.keyFile, scratchDir: copy.folder });
     if (key.kind === "elsewhere") return skipped(key.reason);
-    if (key.kind === "notExported") throw new OperationError("missingCredentials", notExported);
-    const source = { ...stored, keyFile: key.keyFile };
+    const source: Source = {
+      ...stored,
+      ...(key.kind === "found" ? { keyFile: key.keyFile } : await copy.survivingKeys()),
+    };
     const { catchUpMs, lostChanges, ageMs, objects, lostObjects, keys } = await rehearse(access, source, copy, options);
     const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old`;
     const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
@@ -73,8 +74,11 @@ export async function runPointInTimeDrill(
       { name: "data lost", result: lostMax === undefined ? "skipped" : passedIf(lostChanges <= lostMax), detail: lost },
       { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
     ];
-    if (key.keyFile !== undefined) checks.push(keysCheck(keys));
-    report = recoveryReport(run, checks, { catchUpMs, lostWrites: lostChanges + lostObjects });
+    const unproven = key.kind === "missing" ? `recovery of the Secrets is unproven: ${key.reason}` : undefined;
+    if (unproven !== undefined) checks.push({ name: keysCheckName, result: "skipped", detail: unproven });
+    else if (source.keyFile !== undefined) checks.push(keysCheck(keys));
+    const figures = { catchUpMs, lostWrites: lostChanges + lostObjects };
+    report = { ...recoveryReport(run, checks, figures), ...(unproven !== undefined && { unproven }) };
   } catch (error) {
     const detail = messageOf(archiveFailure(stored.location, error));
     report = recoveryReport(run, [{ name: "recovery", result: "failed", detail }]);
@@ -135,7 +139,7 @@ async function rehearse(access: ClusterConnection, given: Source, copy: ScratchC
 function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {
   const problem = recovery === undefined ? "the backups have no recovery file" : recovery.problem;
   return {
-    name: "keys and revocations",
+    name: keysCheckName,
     result: passedIf(problem === undefined),
     detail: problem ?? "read from the backups",
   };

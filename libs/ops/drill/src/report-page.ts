@@ -55,6 +55,7 @@ function section(report: DrillReport): string {
   const chart = renderChart(report);
   return `<section id="${report.drill}"><h2>${report.drill} ${badge(report.result)}</h2>
 <p>${escapeMarkup(report.description)} · ${report.startedAt} · ${report.writes.acknowledged} acknowledged writes</p>
+${report.unproven === undefined ? "" : `<p><b>Warning: ${escapeMarkup(report.unproven)}</b></p>`}
 ${chart === "" ? "" : `${chart}<p>${legend}</p>`}
 <div class="tables">${table(["Check", "Result"], checks)}${table(["Measured", "Value", "Threshold"], figureRows(report))}</div></section>`;
 }

@@ -18,7 +18,8 @@ export function renderTerminal(report: DrillReport): string {
     report.faults.length === 0
       ? []
       : [renderTable(["MEASURED", "VALUE", "THRESHOLD"], [...context, ...figureRows(report)])];
-  return `${[`\n${report.drill}: ${shown(report.result)}`, ...figures, checks].join("\n\n")}\n`;
+  const caveat = report.unproven === undefined ? [] : [`warning: ${report.unproven}`];
+  return `${[`\n${report.drill}: ${shown(report.result)}`, ...figures, checks, ...caveat].join("\n\n")}\n`;
 }
 
 export function renderSummary(reports: readonly DrillReport[]): string {
