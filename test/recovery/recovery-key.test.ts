@@ -6,11 +6,14 @@ import { join } from "node:path";
 import t from "tap";
 import type { ScheduleReport } from "@triarch/admin";
 import { loadKubeconfig } from "@triarch/client";
+import type { DrillReport } from "@triarch/drill";
 import { callPeer } from "@triarch/host";
 import { clusterPaths, readTls } from "@triarch/host-files";
 import { requestJson } from "@triarch/supervisor";
+import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { configMaps } from "../hosts/servers.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
+import { top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 
@@ -43,6 +46,13 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
   const listAs = (kubeconfig: string, resource: string) => server.kubectl("get", resource, "--kubeconfig", kubeconfig);
   const drill = "drill run point-in-time-restore";
   const asServer = `--name s1 --advertise-address ${server.address}`;
+  const beforeUpgrade = "before-0.5.0-20270101T000000Z.db";
+  /** `$0` is the command. */
+  const inShell = (script: string) => server.run("bash", "-c", script, triarchProgram(top));
+  const readsSecret = async (source: string, name: string, key: string) => {
+    const { stdout } = await attempt(`snapshot get ${source} secret ${name} --key-file ${key} -o json`);
+    return stdout.includes(btoa("swordfish"));
+  };
   let early = "";
 
   await step("until it is exported, everything says what would be lost", async (t) => {
@@ -61,7 +71,11 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     const warnings = /not been exported.*no Secret[^]*only on the servers/;
     t.match(await statusMatches(/restorable to any second.*keys that only the servers have/), warnings);
     t.match((await attempt("doctor")).stdout, warnings);
-    t.match(await attempt(drill), { exitCode: 1, stdout: /restore no Secret/ });
+    const unproven = /recovery of the Secrets is unproven.*restore no Secret/;
+    const rehearsal = JSON.parse(await run(`${drill} -o json --report drill.html`)) as DrillReport;
+    t.match(rehearsal, { result: "passed", unproven }, "the drill checks the rest");
+    t.match(await readFile(file("drill.html"), "utf8"), unproven);
+    t.match((await report()).drill, { passed: true, detail: unproven });
     t.match(await attempt("snapshot check data/snapshots --latest"), { exitCode: 1, stdout: /recovery key/ });
   });
 
@@ -75,12 +89,12 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     t.match(await attempt("recovery-key export carol"), { exitCode: 1, stderr: /exists/ });
     await run("recovery-key export key --keep --kubeconfig carol");
     t.equal((await stat(file("key"))).mode & 0o777, 0o600);
-    t.match(await run(drill), /keys and revocations/, "a key that is kept serves the drill");
+    t.match(await run(drill), /keys and revocations +passed/, "a key that is kept serves the drill");
     await run("recovery-key export key");
     t.match(await server.run("grep", "-rl", "AGE-SECRET-KEY", "data"), { stdout: /^$/ });
     t.notMatch(await statusMatches(/with the recovery key/), "not been exported");
     t.match(await attempt("recovery-key export again"), { exitCode: 1, stderr: /has left the servers[^]*--new/ });
-    t.match((await attempt(drill)).stderr, "skipped: needs the recovery key");
+    t.match(await run(drill), /passed[^]*warning: recovery of the Secrets is unproven.*pass --key-file/);
   });
 
   await step("a rebuild of an earlier point has its Secrets, and today's keys, access and policy", async (t) => {
@@ -101,6 +115,7 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     await issue("dave", "system:masters");
     await run("kubeconfig revoke carol");
     await run("snapshot save plain.db");
+    await cp(file("plain.db"), join(server.dataDir, "snapshots", beforeUpgrade));
     await server.stop();
     await cp(join(server.dataDir, "snapshots"), file("offsite"), { recursive: true });
     await rm(server.dataDir, { recursive: true });
@@ -110,6 +125,20 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
       exitCode: 1,
       stderr: /does not decrypt it/,
     });
+    t.ok(await readsSecret(`offsite/${beforeUpgrade}`, "db", "key"), "the snapshot of an upgrade");
+    for (const piped of [
+      '"$0" snapshot check offsite --latest --key-file <(cat key)',
+      `tr '\\n' ' ' <key | "$0" snapshot check offsite --latest --key-file /dev/stdin`,
+    ])
+      t.match(await inShell(piped), { exitCode: 0, stdout: / 0 unreadable/ }, piped);
+    await run(
+      `snapshot restore offsite --to-time ${early} --key-file key --name a1 --advertise-address ${agent.address} --data-dir as-a1`,
+    );
+    t.match(
+      JSON.parse(await readFile(file("as-a1/host.json"), "utf8")),
+      { settings: { worker: "true" } },
+      "a host that ran pods does so again",
+    );
     // As Windows saves it.
     await writeFile(file("key"), `\ufeff${(await readFile(file("key"), "utf8")).replaceAll("\n", "\r\n")}`, "utf16le");
     const late = await attempt(`snapshot check offsite --to-time ${new Date().toISOString()} --key-file key`);
@@ -137,8 +166,32 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     );
   });
 
+  await step("a key that was replaced opens nothing that is written afterwards", async (t) => {
+    const checkReplacement = async (backups: string, former: string, current: string) => {
+      const [source, name] = [`${backups} --latest`, `after-${former}`];
+      await server.kubectl("create", "secret", "generic", name, "--from-literal=password=swordfish");
+      await until(name, patienceMs, async () => (await readsSecret(source, name, current)) || undefined, 500);
+      t.notOk(await readsSecret(source, name, former), `${former} in ${backups}`);
+    };
+    await run("recovery-key export kept --new --keep");
+    await checkReplacement("data/snapshots", "key", "kept");
+
+    await run("snapshot schedule --directory share --key-file kept");
+    await statusMatches(/restorable.*share/);
+    const earlier = `share --to-time ${new Date().toISOString()}`;
+    t.match(await run("recovery-key export both --new"), "also holds the former key");
+    await checkReplacement("share", "kept", "both");
+    t.ok(await readsSecret(earlier, "db", "both"), "older backups stay restorable");
+    await run("snapshot save bundle --bundle --key-file both");
+    t.same([await readsSecret("bundle", "db", "both"), await readsSecret("bundle", "db", "kept")], [true, false]);
+    const [current] = /age1\w+/.exec(await readFile(file("both"), "utf8")) ?? [];
+    t.same((await report()).recipients, [current]);
+    t.match(await run("status"), `new backups open with: ${current} (the recovery key)\n`);
+  });
+
   await step("it also opens the backups that are encrypted for the operator's key", async (t) => {
     await writeFile(file("hex"), randomBytes(32).toString("hex"), { mode: 0o600 });
+    t.match(await inShell('"$0" snapshot schedule --key-file <(cat hex)'), { exitCode: 2, stderr: /cannot be a pipe/ });
     await run("recovery-key export second --new");
     for (const own of ["other", "hex"]) {
       await run(`snapshot schedule --directory ${own}-backups --key-file ${own}`);

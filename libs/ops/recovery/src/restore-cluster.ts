@@ -22,6 +22,7 @@ import { installStores, stageStores } from "./install.ts";
 import { memberWithQuorum } from "./live-members.ts";
 import { presentEditors } from "./present/editors.ts";
 import { readOldStore, type OldStore } from "./present/present-state.ts";
+import { withWorkerOf } from "./rebuilt-worker.ts";
 import { restoredKeys, type KeyOptions } from "./restored-keys.ts";
 import { EditingReview } from "./row-edits.ts";
 import { workersFor } from "./row-validator.ts";
@@ -165,7 +166,7 @@ async function requireOthersStopped(
 async function configuration(
   platform: Platform,
   directory: Directory,
-  { attachments, recovery }: OpenSnapshot,
+  { attachments, recovery, reader }: OpenSnapshot,
   options: ClusterRestoreOptions,
 ) {
   const { root } = directory.paths;
@@ -175,7 +176,16 @@ async function configuration(
   const isTaken = (name: string): boolean =>
     hasOwnSettings ? name === "encryption-provider-config" : name !== "standby";
   const { settings: bundled, files } = bundledSettings(attachments, root, isTaken);
-  const settings = { ...own?.settings, ...bundled };
+  const manifest = readManifest(attachments);
+  const isRebuiltServer =
+    !hasOwnSettings &&
+    manifest !== undefined &&
+    manifest.local === undefined &&
+    options.copy !== true &&
+    !wantsLocalCluster(directory, options);
+  const name = serverName(platform, directory, options);
+  const merged = { ...own?.settings, ...bundled };
+  const settings = { ...(isRebuiltServer ? await withWorkerOf(name, merged, reader) : merged) };
   const keys = await restoredKeys(platform, directory, attachments, options);
   if (keys.ownConfiguration !== undefined) {
     const path = "pki/encryption-provider-config-0";
@@ -193,8 +203,7 @@ function targetOf(
   settings: Settings,
   options: ClusterRestoreOptions,
 ): Target {
-  const wantsLocal =
-    directory.kind === "local" || (options.masters ?? options.workers ?? options.basePort) !== undefined;
+  const wantsLocal = wantsLocalCluster(directory, options);
   const wantsServer = directory.kind === "server" || (options.advertiseAddress ?? options.name) !== undefined;
   if (wantsLocal && wantsServer) {
     throw usageError(
@@ -222,7 +231,7 @@ function targetOf(
       ...(options.copy === true && { sharedSettings: undefined }),
       formatVersion: 1,
       role: "server",
-      name: options.name ?? old?.name ?? platform.os.hostname().toLowerCase(),
+      name: serverName(platform, directory, options),
       address,
       clusterId,
       incarnation: { ...firstIncarnation(clusterId), number: highestKnown },
@@ -230,6 +239,14 @@ function targetOf(
     },
     old,
   );
+}
+
+function wantsLocalCluster({ kind }: Directory, { masters, workers, basePort }: ClusterRestoreOptions): boolean {
+  return kind === "local" || (masters ?? workers ?? basePort) !== undefined;
+}
+
+function serverName(platform: Platform, directory: Directory, { name }: ClusterRestoreOptions): string {
+  return name ?? (directory.kind === "server" ? directory.spec.name : platform.os.hostname().toLowerCase());
 }
 
 function localSpec(

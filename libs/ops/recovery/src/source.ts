@@ -30,6 +30,7 @@ import {
   type OpenContext,
   type OpenFile,
 } from "./snapshot-file.ts";
+import { seriesAt, upgradeSnapshotTimeMs } from "./upgrade-snapshot.ts";
 
 export interface SourceOptions extends FileOptions, PointOptions {
   /** Receives how a time was understood, and which point was found. */
@@ -85,20 +86,23 @@ export async function openSnapshot(
   }
 }
 
-/** A scheduled snapshot that is named by itself still gets the recovery files beside it. */
+/** A scheduled snapshot, or that of an upgrade, that is named by itself still gets the recovery files beside it. */
 async function openOneFile(
   platform: Platform,
   file: string,
   options: SourceOptions,
   context: OpenContext,
 ): Promise<OpenSnapshot> {
-  const series = parseSnapshotName(basename(file))?.series;
-  if (series === undefined) return openSnapshotFile(platform, file, options, context);
+  const named = parseSnapshotName(basename(file))?.series;
+  const upgradedAtMs = options.keyFile === undefined ? undefined : upgradeSnapshotTimeMs(file);
+  if (named === undefined && upgradedAtMs === undefined) return openSnapshotFile(platform, file, options, context);
+  const cluster = named === undefined ? options.cluster : clusterOfSeries(named);
   const location = dirname(file);
-  using archive = await openArchive(location, { ...options, cluster: clusterOfSeries(series) }, context.signal, {
+  using archive = await openArchive(location, { ...options, cluster }, context.signal, {
     platform,
   }).catch((error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`));
   if (archive === undefined) return openSnapshotFile(platform, file, options, context);
+  const series = named ?? seriesAt(archive.catalog, upgradedAtMs ?? 0);
   await using keys = await openKeys(platform, archive, series, options, context);
   const opened = await openSnapshotFile(platform, file, { ...options, keyFile: keys.keyFile }, context);
   return await withArchive(opened, { ...archive, location, series, recovery: keys.recovery });
