@@ -10,6 +10,10 @@ export const gateway = `${subnet}.1`;
 export const virtualIp = `${subnet}.10`;
 export const bucketPort = 9000;
 export const providerPort = 9001;
+const contentTypes = new Map([
+  ["PATCH", "application/merge-patch+json"],
+  ["APPLY", "application/apply-patch+yaml"],
+]);
 
 /** Those that machines may have. */
 export function* addresses(): Generator<string, undefined> {
@@ -22,14 +26,14 @@ export async function request(
 ): Promise<Response> {
   const { token, certificates: [certificate] = [] } = credentials;
   const options = {
-    method,
+    method: method === "APPLY" ? "PATCH" : method,
     agent: false,
     rejectUnauthorized: false,
     cert: certificate?.certificatePem,
     key: certificate?.keyPem,
     signal: timers.timeout(timeoutMs),
     headers: {
-      "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
+      "content-type": contentTypes.get(method) ?? "application/json",
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
     },
   };

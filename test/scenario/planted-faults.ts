@@ -17,7 +17,7 @@ function edit(file: string, search: string, replacement: string): Edit {
 const restoreNamespace = "recovery/src/restore-namespace";
 const recoveryWriter = "archive/src/controller/recovery-writer";
 
-/** Release 0.3.0 had these. */
+/** Release 0.3.0 or 0.4.0 had these. */
 export const releasedFaults: readonly PlantedFault[] = [
   {
     name: "a copy keeps the virtual IP",
@@ -71,7 +71,11 @@ export const releasedFaults: readonly PlantedFault[] = [
         "const reserve = (item) => reserveVolumes(platform, [item].filter",
       ),
       edit(restoreNamespace, "volumes.get(item)", "(await reserve(item)).get(item)"),
-      edit(restoreNamespace, "if (dryRun) return { failed };", "return { failed };"),
+      edit(
+        restoreNamespace,
+        "if (dryRun) return { failed: restorer.failed.size };",
+        "return { failed: restorer.failed.size };",
+      ),
     ],
     rounds: 1,
     scenario: /restore-namespace/,
@@ -104,6 +108,20 @@ export const releasedFaults: readonly PlantedFault[] = [
     rounds: 2,
     scenario: /remove .*\n.*rotate keys=ca/,
     finding: /promise 9 .*s\d is not ready/,
+  },
+  {
+    name: "a replaced recovery key stays a recipient of the backups",
+    edits: [edit("backup/src/replaced-keys", "key?.retired?.includes(named) === true", "false")],
+    rounds: 1,
+    scenario: /replace-recovery-key keep=\w+ schedule=(before|both)/,
+    finding: /promise 8 .*replaced recovery key/,
+  },
+  {
+    name: "a restored namespace keeps the restore as its field manager",
+    edits: [edit(restoreNamespace, "await restorer.restoreManagers(item);", "")],
+    rounds: 1,
+    scenario: /restore-namespace/,
+    finding: /promise 9 .*APPLY .*409/,
   },
 ];
 

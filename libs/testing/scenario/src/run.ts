@@ -1,6 +1,7 @@
 import { BackupChecker } from "./checks/backups.ts";
 import { checkAddresses, checkPool, checkServers, checkSettings, checkWrites } from "./checks/cluster.ts";
 import { WriterChecker } from "./checks/one-writer.ts";
+import { checkRetiredKeys } from "./checks/retired-keys.ts";
 import { checkRevocations, serverPorts } from "./checks/revocations.ts";
 import { runRound } from "./round.ts";
 import type { Scenario } from "./scenario.ts";
@@ -14,6 +15,7 @@ import { demand } from "./violation.ts";
 import { checkDrill } from "./workload/drill.ts";
 import { checkQueue } from "./workload/queue.ts";
 import { checkShop } from "./workload/shop.ts";
+import { checkStorefront } from "./workload/storefront.ts";
 import { Watcher } from "./workload/watcher.ts";
 import { Writer } from "./workload/writer.ts";
 import type { World } from "./world.ts";
@@ -43,6 +45,7 @@ export async function runScenario(
     await checkAddresses(site);
     await checkSettings(site);
     await checkShop(site);
+    await checkStorefront(site);
     if (site.topology.failover) await checkQueue(site);
     await checkPool(site, cloud);
     await checkDrill(site);
@@ -50,6 +53,7 @@ export async function runScenario(
       await checkRevocations(site, server, topology.workers ? [...serverPorts, "kubelet"] : serverPorts);
     await checkRevocations(site, site.agent, ["kubelet"]);
     await backups.check(status);
+    await checkRetiredKeys(site);
     demand(
       cloud.foreignCalls.length === 0,
       "a copy is inert",

@@ -92,7 +92,8 @@ export interface Credentials {
 export type Port = "api" | "etcd" | "peers" | "kubelet" | "supervisor" | "metrics";
 
 export interface Request {
-  readonly method: "GET" | "POST" | "PATCH" | "DELETE";
+  /** APPLY is the PATCH of a server-side apply. */
+  readonly method: "GET" | "POST" | "PATCH" | "APPLY" | "DELETE";
   readonly url: string;
   /** JSON; a merge patch for PATCH. */
   readonly body?: object | undefined;

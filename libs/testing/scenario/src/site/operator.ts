@@ -50,7 +50,8 @@ async function revive(site: Site, host: Host): Promise<void> {
 async function follow(site: Site, { code, remedy = "" }: Problem): Promise<void> {
   const { server, model } = site;
   const [command = []] = commandsIn(remedy);
-  if (["maintenance", "upgradeFailed", "rotationHeld"].includes(code)) await server.triarch(...command);
+  if (["maintenance", "upgradeFailed", "rotationHeld", "replacedKeyOpensBackups"].includes(code))
+    await server.triarch(...command);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
   if (code === "recoveryKeyNotExported") await exportKey(site, command, remedy);
   const [, node] = /`kubectl delete node (s\d+)` if it is gone/.exec(remedy) ?? [];

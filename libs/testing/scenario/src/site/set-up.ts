@@ -1,6 +1,7 @@
 import { scheduleDrill } from "../workload/drill.ts";
 import { deployQueue } from "../workload/queue.ts";
 import { deployShop } from "../workload/shop.ts";
+import { deployStorefront, loadBalancerPool } from "../workload/storefront.ts";
 import { ledgerNamespace } from "../workload/write-log.ts";
 import { scheduleCommand } from "./backups.ts";
 import { poolsPath, poolWith } from "./cloud.ts";
@@ -17,6 +18,7 @@ export async function setUp(site: Site): Promise<void> {
     "--cluster-init",
     `--virtual-ip=${world.virtualIp}`,
     "--server-replace-after=30s",
+    `--load-balancer-pool=${loadBalancerPool}`,
     ...(site.topology.failover ? ["--node-failover=10s"] : []),
     ...site.serverFlags,
   );
@@ -29,6 +31,7 @@ export async function setUp(site: Site): Promise<void> {
     await scheduleDrill(site);
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
+    await deployStorefront(site);
     if (site.topology.failover) await deployQueue(site);
   });
   if (topology.backups === "default") return;

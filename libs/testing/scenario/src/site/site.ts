@@ -26,6 +26,9 @@ export interface Model {
   readonly revoked: Map<string, Credentials>;
   /** The key files that the operator keeps off the servers. */
   readonly keys: Map<"recovery" | "schedule", string>;
+  /** The files of the recovery keys that were replaced, and the last round in which that was attempted. */
+  readonly retiredKeys: string[];
+  keyReplacedInRound?: number;
 }
 
 export class Site implements Surroundings {
@@ -57,6 +60,7 @@ export class Site implements Surroundings {
       settings: new Map(),
       revoked: new Map(),
       keys: new Map(),
+      retiredKeys: [],
     };
   }
 

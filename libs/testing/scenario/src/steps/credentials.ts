@@ -21,8 +21,10 @@ export const credentials = {
       if (keys === "tokens") await site.time.until(10, () => tokenInSecret(server));
       const before = await read(server);
       await operate(server, ...args, "--timeout=2m");
-      // A repeated command may only follow the end of the first one's rotation.
-      demand(isRepeated || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
+      // A repeated command may only follow the end of the first one's rotation, or of one that a new recovery key began.
+      const mayFollow =
+        isRepeated || (keys === "secrets" && site.model.keyReplacedInRound === site.model.checkpoints.length);
+      demand(mayFollow || (await read(server)) !== before, "status is true", `the rotation has not replaced the key`);
       if (keys === "secrets") await server.query("secrets-encryption", "status");
       if (keys === "tokens") await checkTokenInSecret(site, server);
     },
@@ -32,17 +34,6 @@ export const credentials = {
     choices: { host: hostRoles },
     async run({ host }, { roles, operate }) {
       await operate(roles[host], "certs", "rotate");
-    },
-  }),
-
-  "replace-recovery-key": command({
-    choices: {},
-    uses: ["backups"],
-    async run(_parameters, { site, operate }) {
-      const { server } = site;
-      const file = site.newName("recovery-key");
-      await operate(server, "recovery-key", "export", file, "--new");
-      site.model.keys.set("recovery", await server.machine.read(file));
     },
   }),
 

@@ -8,6 +8,7 @@ import { lostMachine } from "./lost-machine.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { pools } from "./pools.ts";
+import { recoveryKeys } from "./recovery-keys.ts";
 import { restores } from "./restores.ts";
 import type { StepKind } from "./step-kind.ts";
 
@@ -23,6 +24,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
     ...lostMachine,
     ...membership,
     ...misuse,
+    ...recoveryKeys,
     ...restores,
   }),
 );
