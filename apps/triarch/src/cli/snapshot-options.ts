@@ -17,6 +17,7 @@ export function pointing(command: Command): Command {
     .addOption(new Option("--to-revision <n>", "the state at this revision").argParser(count).conflicts("toTime"))
     .addOption(new Option("--latest", "the last archived state").conflicts(["toTime", "toRevision"]))
     .option("--cluster <id>", "the cluster, if the source holds several")
+    .option("--history <id>", "the history, if several of that cluster overlap")
     .optionsGroup("Options:");
 }
 

@@ -129,6 +129,7 @@ function registerInspection(platform: Platform, snapshot: Command): void {
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .option("--since <time>", 'only later changes, such as "2h ago"')
     .option("--cluster <id>", "the cluster, if the source holds several")
+    .option("--history <id>", "the history, if several of that cluster overlap")
     .addOption(json())
     .action(lazy(platform, async () => (await import("../commands/snapshot-history.ts")).snapshotHistoryCommand));
 }

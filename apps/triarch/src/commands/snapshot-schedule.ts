@@ -7,7 +7,7 @@ import {
   type ScheduleReport,
   type SnapshotListOptions,
 } from "@triarch/admin";
-import { nextDueMs, type SnapshotSchedule } from "@triarch/archive";
+import { historyOfSeries, nextDueMs, type SnapshotSchedule } from "@triarch/archive";
 import {
   bytesText,
   durationText,
@@ -76,11 +76,12 @@ export async function snapshotListCommand(
         time(to.atMs),
         `${from.revision}-${to.revision}`,
         series,
+        historyOfSeries(series),
         ...(server === undefined ? [] : [server]),
       ]);
     if (periods.length > 0)
       platform.console.log(
-        `\n${renderTable(["RESTORABLE FROM", "LAST CHANGE", "REVISIONS", "SERIES", ...origin], periods)}`,
+        `\n${renderTable(["RESTORABLE FROM", "LAST CHANGE", "REVISIONS", "SERIES", "HISTORY", ...origin], periods)}`,
       );
   }
   return 0;
@@ -99,6 +100,7 @@ function renderSchedule(platform: Platform, report: ScheduleReport): string {
   }
   const window = continuousWindow(report);
   if (window !== undefined) rows.push(["restorable", window.text]);
+  if (report.history !== undefined) rows.push(["history", report.history]);
   const key = report.leader?.recoveryKey;
   if (key !== undefined) {
     const exported = key.isOnServers ? "exported, and kept on the servers" : "exported";

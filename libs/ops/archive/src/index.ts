@@ -6,7 +6,9 @@ export {
   type Snapshot,
   type StoredFile,
 } from "./catalog/catalog.ts";
-export { clusterOfSeries, parseSnapshotName, type SavedSnapshot } from "./catalog/names.ts";
+export { follows, headsOf, historiesOf, type History } from "./catalog/histories.ts";
+export { describeRewind, rewindsOf, type Rewind } from "./catalog/rewinds.ts";
+export { clusterOfSeries, historyOfSeries, parseSnapshotName, type SavedSnapshot } from "./catalog/names.ts";
 export { BackupController } from "./controller/backup-controller.ts";
 export { backupExtension, type BackupSettings } from "./controller/backup-extension.ts";
 export { backupLimitsDefault } from "./controller/backup-store.ts";
@@ -29,6 +31,7 @@ export type {
   DestinationRecord,
   DrillRecord,
   GapRecord,
+  HistoryOrigin,
   LastSnapshot,
   LeaderRecord,
   PolicyState,
@@ -39,6 +42,7 @@ export { checkSchedule, continuousTargets, decodeSchedule, encodeSchedule } from
 export type { BackupPolicy, SnapshotSchedule } from "./policy/schedule.ts";
 export { policyOfSpec, specOfPolicy, type BackupSpec } from "./policy/spec.ts";
 export { basesFor, catalogOfCluster, type RestoreTarget } from "./replay/choose-base.ts";
+export { catalogOfHistory, chooseHistory, historiesIn, type HistoryChoice } from "./replay/choose-history.ts";
 export { ArchiveError } from "./replay/errors.ts";
 export { ArchiveReader, type ChangeSource } from "./replay/file-reader.ts";
 export { readChanges, type ArchivedChange, type ReachedPoint } from "./replay/read-changes.ts";

@@ -101,7 +101,8 @@ t.test("uploads", async (t) => {
 
 t.test("a restore stays within one cluster and one history", async (t) => {
   const restored = "aaaaaa-00000002-00000001";
-  const all = catalog(base(10, 3), segment(11, 30), base(20, 2), base(1e9, 1, restored), base(15, 0, foreign));
+  const changes = segmentName({ series, firstRevision: 11, lastRevision: 30, atMs: nowMs - hourMs, cipher: undefined });
+  const all = catalog(base(10, 3), changes, base(20, 2), base(1e9, 1, restored), base(15, 0, foreign));
   t.throws(() => catalogOfCluster(all, undefined, "there"), { code: "severalClusters" });
   const own = catalogOfCluster(all, "aaaaaa", "there");
   t.same(namesOf(basesFor(own, { kind: "latest" })), [base(1e9, 1, restored)]);

@@ -5,7 +5,14 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterConnection } from "@triarch/access";
 import { readBackupState } from "@triarch/admin";
-import { backupKeys, encodeRecord, isQuietKey, type DrillRecord, type SnapshotSchedule } from "@triarch/archive";
+import {
+  backupKeys,
+  catalogOfHistory,
+  encodeRecord,
+  isQuietKey,
+  type DrillRecord,
+  type SnapshotSchedule,
+} from "@triarch/archive";
 import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
 import { liveRows } from "@triarch/etcd-server";
@@ -51,11 +58,11 @@ export async function runPointInTimeDrill(
     options.progress.note(`${pointInTimeDrill.name} skipped: ${detail}`);
     return recoveryReport(run, [{ name: "backup", result: "skipped", detail }]);
   };
-  const { schedule, last, continuous } = await readBackupState(access);
+  const { schedule, last, continuous, history } = await readBackupState(access);
   if (schedule === undefined || last?.goodAtMs === undefined) return skipped("needs a backup schedule with a snapshot");
   if (schedule.s3 === undefined && access.directory === undefined)
     return skipped("needs a bucket, or to run on a server");
-  const stored = sourceOf(schedule, { cluster: access.clusterId });
+  const stored = sourceOf(schedule, { cluster: access.clusterId, history });
   const isContinuous = (schedule.s3 === undefined ? continuous?.directory : continuous?.bucket) === true;
   let report: DrillReport;
   try {
@@ -148,9 +155,9 @@ function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {
 /** The cluster's revision if the backup has it, so that later writes do not count as differences. */
 async function pointNear(source: Source, revision: number, signal: AbortSignal): Promise<SourceOptions> {
   using archive = await openArchive(source.location, source, signal);
-  const isStored = archive.catalog
-    .windows()
-    .some(({ from, to }) => from.revision <= revision && revision <= to.revision);
+  const own =
+    source.history === undefined ? archive.catalog : catalogOfHistory(archive.catalog, { id: source.history });
+  const isStored = own.windows().some(({ from, to }) => from.revision <= revision && revision <= to.revision);
   return isStored ? { toRevision: revision } : { latest: true };
 }
 

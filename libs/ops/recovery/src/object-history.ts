@@ -1,10 +1,19 @@
 // The changes of one object, from a directory or a bucket of backups.
 import type { JsonObject } from "@triarch/apimachinery";
-import { ArchiveError, basesFor, readChanges, type ChangeSource, type Snapshot } from "@triarch/archive";
+import {
+  ArchiveError,
+  catalogOfHistory,
+  readChanges,
+  type Catalog,
+  type ChangeSource,
+  type History,
+  type Snapshot,
+} from "@triarch/archive";
 import { fromByteString, toByteString, utf8, utf8Text } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
 import { hasFailed, messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { requireHistory } from "./history-choice.ts";
 import { diffObjects } from "./object-diff.ts";
 import { parseTime, systemNow } from "./point-options.ts";
 import { openObjects, resolveResource, type ObjectSourceOptions, type SnapshotObjects } from "./snapshot-objects.ts";
@@ -74,7 +83,9 @@ export async function objectHistory(
     const tracker = new Tracker({ type, name, namespace: options.namespace });
     const reached = new Map<string | undefined, number>();
     const failures: unknown[] = [];
-    for (const base of basesSince(archive, since?.atMs)) {
+    const choice = await requireHistory(platform, archive, { kind: "latest" }, options);
+    const line = choice?.line.slice(choice.line.indexOf(choice.history));
+    for (const base of basesSince(archive.catalog, line, since?.atMs)) {
       if (base.revision <= (reached.get(base.series) ?? 0)) continue;
       try {
         reached.set(base.series, await follow(platform, archive, base, tracker, options));
@@ -91,11 +102,16 @@ export async function objectHistory(
   }
 }
 
-function basesSince({ catalog }: ChangeSource, atMs: number | undefined): Snapshot[] {
-  const all = catalog.snapshots().reverse();
-  if (atMs === undefined || all.every((snapshot) => snapshot.atMs > atMs)) return all;
-  const [first] = basesFor(catalog, { kind: "time", atMs });
-  return all.filter(({ revision }) => revision >= first.revision);
+/** @param line newest first; undefined for the files of 0.2.0. @returns oldest first */
+function basesSince(catalog: Catalog, line: readonly History[] | undefined, atMs = -Infinity): Snapshot[] {
+  const catalogs = line?.map((history) => catalogOfHistory(catalog, history)) ?? [catalog];
+  const all = catalogs.flatMap((own) => own.snapshots()).reverse();
+  return all.slice(
+    Math.max(
+      0,
+      all.findLastIndex((snapshot) => snapshot.atMs <= atMs),
+    ),
+  );
 }
 
 /** @returns the last revision that was read */

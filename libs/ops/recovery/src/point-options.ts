@@ -12,6 +12,8 @@ export interface PointOptions {
   readonly latest?: boolean | undefined;
   /** Selects among several clusters that share a directory or a prefix. */
   readonly cluster?: string | undefined;
+  /** Selects among histories of that cluster that overlap. */
+  readonly history?: string | undefined;
 }
 
 export interface Now {

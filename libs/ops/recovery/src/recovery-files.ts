@@ -2,6 +2,7 @@
 // CAs and settings, with every key of Secrets and every revocation that any of them has.
 import {
   ArchiveReader,
+  historyOfSeries,
   sealingKeyName,
   type ChangeSource,
   type PolicyState,
@@ -30,22 +31,29 @@ const ofSeriesMax = 3;
 const encryptionSetting = "encryption-provider-config";
 const encryptionName = `files/${encryptionSetting}-0`;
 
-/** @param series of the snapshot. @returns undefined without a key, and for backups that have no recovery files */
+/**
+ * @param series of the snapshot
+ * @param histories the present one first. The others add their revocations and their keys of Secrets.
+ * @returns undefined without a key, and for backups that have no recovery files
+ */
 export async function readRecoveryFiles(
   platform: Platform,
   archive: ChangeSource,
   series: string | undefined,
+  histories: readonly string[] = [],
 ): Promise<RecoveryFiles | undefined> {
-  const all = archive.catalog.recoveryFiles();
+  const ageOf = (file: RecoveryFile): number => histories.indexOf(historyOfSeries(file.series));
+  const all = archive.catalog.recoveryFiles().sort((left, right) => ageOf(left) - ageOf(right));
   const [newest] = all;
   if (newest === undefined || archive.keyFile === undefined) return undefined;
   const cipher = await protectionOf(archive.keyFile, undefined, { platform }).then(cipherOf, () => "age");
   const candidates = all.filter((file) => file.cipher === cipher);
   const ofSeries = candidates.filter((file) => file.series === series).slice(0, ofSeriesMax);
+  const ofHistories = [...Map.groupBy(candidates, ageOf).values()].flatMap((files) => files.slice(0, 1));
   const reader = new ArchiveReader(platform, archive);
   const opened: (RecoveryFile & RecoveryContent)[] = [];
   const failures: string[] = [];
-  for (const file of new Set([...candidates.slice(0, newestMax), ...ofSeries])) {
+  for (const file of new Set([...candidates.slice(0, newestMax), ...ofSeries, ...ofHistories.slice(0, newestMax)])) {
     try {
       opened.push({ ...file, ...validated(await reader.recoveryFile(file)) });
     } catch (error) {

@@ -6,12 +6,16 @@ import {
   bucketArchive,
   Catalog,
   catalogOfCluster,
+  catalogOfHistory,
+  chooseHistory,
   clusterOfSeries,
   directoryArchive,
+  historyOfSeries,
   parseSnapshotName,
   PointWriter,
   readChanges,
   type ChangeSource,
+  type HistoryChoice,
   type ReachedPoint,
   type RestoreTarget,
   type Snapshot,
@@ -20,6 +24,7 @@ import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup";
 import { durationText, hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
+import { historiesByAge, requireHistory, requireUnmixed } from "./history-choice.ts";
 import { namesPoint, systemNow, targetOf, type PointOptions } from "./point-options.ts";
 import { readRecoveryFiles, sealingKeyOf, withRecoveryFiles, type RecoveryFiles } from "./recovery-files.ts";
 import { s3Location } from "./s3-options.ts";
@@ -41,10 +46,24 @@ export interface OpenSnapshot extends OpenFile {
   /** Absent for a snapshot file. */
   readonly point?: ReachedPoint;
   /** The directory or bucket prefix, if it is a scheduled backup. */
-  readonly archive?:
-    { readonly location: string; readonly cluster: string; readonly newestRevision: number } | undefined;
+  readonly archive?: ArchiveEnd | undefined;
   /** They are already part of `attachments`. */
   readonly recovery?: RecoveryFiles | undefined;
+}
+
+export interface ArchiveEnd {
+  readonly location: string;
+  readonly cluster: string;
+  /** The snapshot's own history, or the last that follows it. `newestRevision` is of that history. */
+  readonly presentHistory?: string | undefined;
+  readonly newestRevision: number;
+  /** Whether the snapshot is of that history, so that their revisions can be compared. */
+  readonly isPresent?: boolean;
+}
+
+interface Origin {
+  readonly series: string | undefined;
+  readonly choice: HistoryChoice | undefined;
 }
 
 /** A base that cannot be read is replaced by an older one this many times. */
@@ -65,22 +84,23 @@ export async function openSnapshot(
   const target = targetOf(options, systemNow({ platform }), note);
   try {
     using archive = await openArchive(location, options, context.signal, { platform });
-    const bases = basesFor(archive.catalog, target);
+    const choice = await requireHistory(platform, archive, target, options);
+    const bases = basesFor(archive.catalog, target, options.history);
     const [{ series }] = bases;
-    await using keys = await openKeys(platform, archive, series, options, context);
+    await using keys = await openKeys(platform, archive, { series, choice }, options, context);
     const { keyFile } = keys;
     const { base, opened } = await openBase(platform, archive, bases, { ...options, keyFile }, context);
-    const snapshot = await applyChanges(platform, { ...archive, keyFile }, { base, opened, target }, context);
+    const snapshot = await applyChanges(platform, { ...archive, keyFile }, { base, opened, target, options }, context);
     note(describePoint(snapshot.point, base));
     const { atMs, nextAtMs } = snapshot.point;
     if (target.kind === "time" && nextAtMs === undefined && target.atMs > atMs)
       note(describeShortfall(atMs, target.atMs));
-    const newer = archive.catalog
+    const newer = (choice ? catalogOfHistory(archive.catalog, choice.history) : archive.catalog)
       .segments()
       .find(({ series, firstRevision }) => series !== base.series && firstRevision > snapshot.point.revision);
     if (target.kind === "latest" && newer !== undefined)
       note(`the changes from ${newer.name} on cannot be used, because no snapshot precedes them`);
-    return await withArchive(snapshot, { ...archive, location, series, recovery: keys.recovery });
+    return await withArchive(snapshot, { ...archive, location, series, choice, recovery: keys.recovery });
   } catch (error) {
     throw archiveFailure(location, error);
   }
@@ -103,20 +123,27 @@ async function openOneFile(
   }).catch((error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`));
   if (archive === undefined) return openSnapshotFile(platform, file, options, context);
   const series = named ?? seriesAt(archive.catalog, upgradedAtMs ?? 0);
-  await using keys = await openKeys(platform, archive, series, options, context);
+  const choice = choiceOfFile(archive.catalog, series);
+  await using keys = await openKeys(platform, archive, { series, choice }, options, context);
   const opened = await openSnapshotFile(platform, file, { ...options, keyFile: keys.keyFile }, context);
-  return await withArchive(opened, { ...archive, location, series, recovery: keys.recovery });
+  return await withArchive(opened, { ...archive, location, series, choice, recovery: keys.recovery });
+}
+
+/** The name of a snapshot's file chooses its history. */
+function choiceOfFile(catalog: Catalog, series: string | undefined): HistoryChoice | undefined {
+  if (series === undefined || catalog.snapshots(series).length === 0) return undefined;
+  return chooseHistory(catalog, { kind: "latest" }, historyOfSeries(series));
 }
 
 /** Reads the recovery files. @returns with them the key file that opens the series */
 async function openKeys(
   platform: Platform,
   archive: ChangeSource,
-  series: string | undefined,
+  { series, choice }: Origin,
   options: SourceOptions,
   context: OpenContext,
 ) {
-  const recovery = await readRecoveryFiles(platform, archive, series);
+  const recovery = await readRecoveryFiles(platform, archive, series, historiesByAge(archive.catalog, choice));
   if (recovery?.problem !== undefined) options.note?.(`warning: ${recovery.problem}`);
   await using cleanup = new AsyncDisposableStack();
   let { keyFile } = options;
@@ -132,12 +159,18 @@ async function openKeys(
 /** Takes over `opened`. */
 async function withArchive(
   opened: OpenSnapshot,
-  found: { location: string; catalog: Catalog; series: string | undefined; recovery: RecoveryFiles | undefined },
+  found: Origin & { location: string; catalog: Catalog; recovery: RecoveryFiles | undefined },
 ): Promise<OpenSnapshot> {
-  const { location, catalog, series, recovery } = found;
+  const { location, catalog, series, choice, recovery } = found;
   if (series === undefined) return opened;
-  const newestRevision = catalog.windows().at(-1)?.to.revision ?? 0;
-  const archive = { location, cluster: clusterOfSeries(series), newestRevision };
+  const present = choice === undefined ? catalog : catalogOfHistory(catalog, choice.present);
+  const archive: ArchiveEnd = {
+    location,
+    cluster: clusterOfSeries(series),
+    presentHistory: choice?.present.id,
+    newestRevision: present.windows().at(-1)?.to.revision ?? 0,
+    isPresent: choice?.present === choice?.history,
+  };
   try {
     return { ...opened, archive, recovery, attachments: withRecoveryFiles(opened.attachments, recovery, series) };
   } catch (error) {
@@ -213,10 +246,16 @@ async function openBase(
 async function applyChanges(
   platform: Platform,
   archive: ChangeSource,
-  { base, opened, target }: { readonly base: Snapshot; readonly opened: OpenFile; readonly target: RestoreTarget },
+  {
+    base,
+    opened,
+    target,
+    options,
+  }: { base: Snapshot; opened: OpenFile; target: RestoreTarget; options: SourceOptions },
   context: OpenContext,
 ): Promise<OpenFile & { readonly point: ReachedPoint }> {
   await using source = opened;
+  requireUnmixed(archive.catalog, base, target, options);
   await using cleanup = new AsyncDisposableStack();
   const parent = context.scratchDir ?? largeTemporaryDirectory({ platform });
   try {

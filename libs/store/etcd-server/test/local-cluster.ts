@@ -36,6 +36,11 @@ export class LocalCluster {
     this.#options = options;
   }
 
+  /** The same members, none of them running, for a clone of their disks. */
+  twin(): LocalCluster {
+    return new LocalCluster(this.#root, this.#members, this.#options);
+  }
+
   get running(): readonly RunningStore[] {
     return [...this.#running.values()].map(({ store }) => store);
   }

@@ -1,4 +1,5 @@
 // Shared helpers for tests of scheduled snapshots: a steppable wall clock, the schedule's key and the result of a run.
+import { readdirSync } from "node:fs";
 import { systemClock, utf8, utf8Text, type Clock } from "@triarch/base";
 import {
   encodeSchedule,
@@ -25,6 +26,11 @@ export class SteppedClock implements Clock {
 
 export async function setSchedule(server: EtcdServer, schedule: SnapshotSchedule | undefined): Promise<void> {
   await server.put({ key: utf8(snapshotScheduleKey), value: encodeSchedule(schedule) });
+}
+
+/** Everything in a directory of snapshots but the folder of its histories. */
+export function filesIn(directory: string): string[] {
+  return readdirSync(directory).filter((name) => name !== "histories");
 }
 
 /** The result of a run, once there is one from `atMs` or later. */

@@ -1,11 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { restoreIntoDataDir } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
+import { filesIn, resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
 
 t.setTimeout(60_000);
 
@@ -21,7 +20,7 @@ t.test("only the leader saves, verifies and prunes snapshots, and a new leader c
   const firstResult = await resultFrom(first.server, clock.nowMs());
   t.match(firstResult, { member: first.name, revision: Number, sizeBytes: Number, goodAtMs: clock.nowMs() });
   t.equal(firstResult.error, undefined);
-  t.strictSame(readdirSync(directory).length, 1, "the others took none, and nothing else is left behind");
+  t.strictSame(filesIn(directory).length, 1, "the others took none, and nothing else is left behind");
 
   await cluster.stop(first.name);
   const second = await cluster.leader();
@@ -29,13 +28,13 @@ t.test("only the leader saves, verifies and prunes snapshots, and a new leader c
   clock.stepMs += intervalMs;
   const two = await resultFrom(second.server, clock.nowMs());
   t.match(two, { member: second.name });
-  t.strictSame(readdirSync(directory), [basename(two.file ?? "?")], "one is kept");
+  t.strictSame(filesIn(directory), [basename(two.file ?? "?")], "one is kept");
 
   await setSchedule(second.server, undefined);
   clock.stepMs += 10 * intervalMs;
   await setSchedule(second.server, { intervalMs, directory: join(two.file ?? "", "below"), keepCount: 1 });
   t.match(await resultFrom(second.server, clock.nowMs()), { error: /ENOTDIR/ });
-  t.strictSame(readdirSync(directory), [basename(two.file ?? "?")], "nothing came or went while it was stopped");
+  t.strictSame(filesIn(directory), [basename(two.file ?? "?")], "nothing came or went while it was stopped");
   const restored = await restoreIntoDataDir({
     file: two.file ?? "",
     dataDir: join(t.testdirName, "restored"),

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { createRegistry } from "@triarch/telemetry";
 import { restoreIntoDataDir } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
+import { filesIn, resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
 
 t.setTimeout(60_000);
 
@@ -36,6 +36,6 @@ t.test("snapshots are encrypted; a failure is reported and deletes no older snap
   const metrics = await registry.metrics();
   t.match(metrics, /triarch_store_snapshot_last_ok\{[^}]*\} 0/);
   t.match(metrics, new RegExp(`triarch_store_snapshot_last_success_timestamp_seconds\\{[^}]*\\} ${good.atMs / 1000}`));
-  t.equal(readdirSync(schedule.directory).length, 1);
+  t.equal(filesIn(schedule.directory).length, 1);
   await cluster.close();
 });

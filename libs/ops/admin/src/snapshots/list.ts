@@ -4,6 +4,11 @@ import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarc
 import {
   bucketArchive,
   Catalog,
+  clusterOfSeries,
+  describeRewind,
+  historiesOf,
+  historyOfSeries,
+  rewindsOf,
   listDirectory,
   type Point,
   type RestorableWindow,
@@ -38,6 +43,7 @@ export interface SnapshotListing {
 }
 
 type Entries = Omit<SnapshotListing, "location">;
+type Notes = Pick<Progress, "note">;
 
 export async function listSnapshots(
   options: SnapshotListOptions,
@@ -47,7 +53,8 @@ export async function listSnapshots(
   const { dataDir, s3Url = isS3Url(options.directory ?? "") ? options.directory : undefined } = options;
   if (s3Url !== undefined) {
     using folder = await bucketArchive(s3Location(s3Url, options, undefined, { platform }), undefined, { platform });
-    return { location: s3Url, ...entriesOf(new Catalog(await folder.list()), (name) => folder.locationOf(name)) };
+    const catalog = new Catalog(await folder.list());
+    return { location: s3Url, ...entriesOf(catalog, (name) => folder.locationOf(name), progress) };
   }
   if (options.kubeconfig !== undefined) {
     const cluster = await openCluster(options, { platform });
@@ -62,7 +69,7 @@ export async function listSnapshots(
   );
   return {
     location,
-    ...entriesOf(new Catalog(await listDirectory(location, { platform })), (name) => join(location, name)),
+    ...entriesOf(new Catalog(await listDirectory(location, { platform })), (name) => join(location, name), progress),
   };
 }
 
@@ -72,7 +79,15 @@ async function scheduledDirectory(cluster: ClusterConnection): Promise<string | 
   return policy?.usesDataDirectory === true ? undefined : policy?.directory;
 }
 
-function entriesOf(catalog: Catalog, locationOf: (name: string) => string, origin: { server?: string } = {}): Entries {
+function entriesOf(
+  catalog: Catalog,
+  locationOf: (name: string) => string,
+  progress: Notes,
+  origin: { server?: string } = {},
+): Entries {
+  for (const series of new Set(catalog.segments().map((segment) => segment.series)))
+    for (const rewind of rewindsOf(catalog, series)) progress.note(`warning: ${describeRewind(rewind)}`);
+  const byHistory = newestHistoryFirst(catalog);
   const files = catalog.snapshots().map((snapshot) => ({
     ...snapshot,
     file: locationOf(snapshot.name),
@@ -80,7 +95,17 @@ function entriesOf(catalog: Catalog, locationOf: (name: string) => string, origi
     ...origin,
   }));
   const windows = catalog.windows().map((window) => ({ ...window, ...origin }));
-  return { files, windows: windows.reverse() };
+  return { files: files.sort(byHistory), windows: windows.reverse().sort(byHistory) };
+}
+
+/** Revisions order the files of one history only. Those of several clusters keep their order by revision. */
+function newestHistoryFirst(catalog: Catalog) {
+  const clusters = new Set(catalog.snapshots().flatMap(({ series }) => (series ? clusterOfSeries(series) : [])));
+  const ids = clusters.size === 1 ? [...clusters].flatMap((id) => historiesOf(catalog, id)).map(({ id }) => id) : [];
+  const ageOf = (series: string | undefined): number => (series ? ids.indexOf(historyOfSeries(series)) : -1);
+  const rankOf = ({ series }: { readonly series?: string | undefined }): number =>
+    ageOf(series) === -1 ? ids.length : ageOf(series);
+  return (left: Parameters<typeof rankOf>[0], right: typeof left): number => rankOf(left) - rankOf(right);
 }
 
 async function serverEntries(
@@ -89,10 +114,12 @@ async function serverEntries(
   progress: Pick<Progress, "note">,
 ): Promise<Entries> {
   const tls = await adminTls();
+  const everywhere = new Catalog();
   const requests = servers.map(async ({ name: server, apiUrl }): Promise<Entries> => {
     try {
       const listed = await callPeer<SnapshotsResponse>(apiUrl, tls, "snapshots", { directory }, 10_000, { platform });
-      return entriesOf(new Catalog(listed.files), (name) => join(listed.directory, name), { server });
+      for (const file of listed.files) everywhere.add(file);
+      return entriesOf(new Catalog(listed.files), (name) => join(listed.directory, name), progress, { server });
     } catch (error) {
       if (error instanceof HttpFailure && error.statusCode === 400) throw usageError(error.message);
       progress.note(`the snapshots of ${server} are missing from this list: ${messageOf(error)}`);
@@ -101,7 +128,10 @@ async function serverEntries(
   });
   const lists = await Promise.all(requests);
   return {
-    files: lists.flatMap(({ files }) => files).sort((left, right) => right.revision - left.revision),
+    files: lists
+      .flatMap(({ files }) => files)
+      .sort((left, right) => right.revision - left.revision)
+      .sort(newestHistoryFirst(everywhere)),
     windows: lists.flatMap(({ windows }) => windows),
   };
 }

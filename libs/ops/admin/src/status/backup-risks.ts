@@ -11,6 +11,8 @@ export interface BackupRisk {
     | "backupsOnlyOnServers"
     | "retentionHeld"
     | "bucketLocked"
+    | "severalHistories"
+    | "historyDiverged"
     | "replacedKeyOpensBackups";
   readonly message: string;
   readonly remedy: string;

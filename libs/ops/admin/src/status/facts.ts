@@ -61,6 +61,7 @@ export interface StatusProblem {
     | "backupFailed"
     | "backupStale"
     | "backupGap"
+    | "backupShared"
     | "drillFailed";
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */

@@ -30,6 +30,7 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   manifestFailed: "docs/guides/manifests.md#keep-manifests-applied",
   backupFailed: `${troubleshooting}#backups-fail`,
   backupStale: `${troubleshooting}#backups-fail`,
+  backupShared: "docs/guides/disk-images.md#abandon-a-rebuild",
   backupGap: `${troubleshooting}#backups-fail`,
   drillFailed: `${troubleshooting}#backups-fail`,
 };

@@ -14,6 +14,7 @@ import {
 } from "@triarch/archive";
 import { cipherOf } from "@triarch/backup";
 import { durationText } from "@triarch/operation";
+import { historyRisks, sharingProblems } from "./backup-histories.ts";
 import { recipientsOfBackups } from "./backup-recipients.ts";
 import { backupRisks, type BackupRisk } from "./backup-risks.ts";
 import type { StatusFacts, StatusProblem } from "./facts.ts";
@@ -31,6 +32,8 @@ export interface ScheduleReport {
   /** Absent in a local cluster. */
   readonly leader?: LeaderRecord | undefined;
   readonly risks?: readonly BackupRisk[];
+  /** The id that `--history` takes for this cluster's own backups. */
+  readonly history?: string | undefined;
   /** Every public key of age that opens new backups. So does `schedule.keyFile`. */
   readonly recipients?: readonly string[];
 }
@@ -52,17 +55,20 @@ export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnect
   if (policy === undefined || policy.stopped === true)
     return { schedule: undefined, last, leader, risks: backupRisks(undefined, records, deployment) };
   const schedule = policy.usesDataDirectory === true ? { ...policy, directory: cluster.snapshotsDir } : policy;
+  const destinations = records.destinations.filter(
+    ({ member, location }) => location === policy.s3?.url || cluster.servers.some(({ name }) => name === member),
+  );
+  const ofHistories = historyRisks({ ...records, destinations }, cluster.platform.clock.nowMs());
   return {
     schedule,
     last,
     continuous: continuousTargets(policy, deployment.preparesForLoss),
-    destinations: records.destinations.filter(
-      ({ member, location }) => location === policy.s3?.url || cluster.servers.some(({ name }) => name === member),
-    ),
+    destinations,
     gap,
     drill,
     leader,
-    risks: backupRisks(schedule, records, deployment),
+    risks: [...backupRisks(schedule, records, deployment), ...ofHistories],
+    history: records.history?.id,
     recipients: recipientsOfBackups(schedule, leader?.recoveryKey),
   };
 }
@@ -85,16 +91,17 @@ export function snapshotLine(report: ScheduleReport, nowMs: number): string | un
  * another server may have outlived its disk.
  */
 export function continuousWindow(report: ScheduleReport): { fromMs: number; text: string } | undefined {
-  const { schedule, continuous, leader, destinations = [] } = report;
+  const { schedule, continuous, leader, history, destinations = [] } = report;
   if (schedule === undefined || continuous?.directory !== true) return undefined;
-  for (const { member, location, restorableFromMs: fromMs, error } of destinations) {
+  for (const { member, location, restorableFromMs: fromMs, error, otherHistories } of destinations) {
     const isBucket = location === schedule.s3?.url;
     if (isBucket !== continuous.bucket || fromMs === undefined || error !== undefined) continue;
     if (!isBucket && leader !== undefined && member !== leader.member) continue;
     const source = isBucket || leader === undefined ? location : `${location} on ${member}`;
+    const choice = otherHistories === undefined || history === undefined ? "" : ` and --history ${history}`;
     return {
       fromMs,
-      text: `any second since ${new Date(fromMs).toISOString()} from ${source}${keyText(schedule, leader)}`,
+      text: `any second since ${new Date(fromMs).toISOString()} from ${source}${keyText(schedule, leader)}${choice}`,
     };
   }
   return undefined;
@@ -112,7 +119,7 @@ export function backupProblems({ backups, nowMs }: Pick<StatusFacts, "backups" |
   const remedy = "take one now with `triarch snapshot save`, and see `triarch snapshot schedule`";
   const time = (ms: number): string => new Date(ms).toISOString();
   const ageMs = nowMs - (last.goodAtMs ?? last.atMs);
-  const problems: StatusProblem[] = [];
+  const problems = sharingProblems(destinations);
   if (last.error !== undefined) {
     const message = `the last scheduled snapshot failed on ${last.member}: ${last.error}`;
     problems.push({ code: "backupFailed", message, remedy });

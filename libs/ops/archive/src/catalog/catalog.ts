@@ -1,6 +1,8 @@
 // The backups in one directory or bucket, and which of them connect. Pure.
 //
 // Segments of one series may overlap, because each server cuts its own and merges small ones. They agree where they do.
+import type { ArchivedState } from "../policy/records.ts";
+import { parseHistoryFileName, type SavedHistoryFile, type SavedNotice } from "./history-names.ts";
 import {
   parseRecoveryFileName,
   parseSegmentName,
@@ -18,6 +20,8 @@ export interface StoredFile {
 export type Snapshot = SavedSnapshot & StoredFile;
 export type Segment = SavedSegment & StoredFile;
 export type RecoveryFile = SavedRecoveryFile & StoredFile;
+export type HistoryFile = SavedHistoryFile & StoredFile;
+export type CatalogFile = Snapshot | Segment | RecoveryFile | HistoryFile;
 
 export interface Point {
   readonly revision: number;
@@ -35,6 +39,7 @@ export class Catalog {
   readonly #snapshots = new Map<string, Snapshot>();
   readonly #segments = new Map<string, Segment>();
   readonly #recoveryFiles = new Map<string, RecoveryFile>();
+  readonly #historyFiles = new Map<string, HistoryFile>();
   /** The sizes that truncated files had when they were whole. */
   readonly #truncated = new Map<string, number>();
 
@@ -49,29 +54,55 @@ export class Catalog {
     const snapshot = parseSnapshotName(name);
     if (snapshot !== undefined) return void this.#snapshots.set(name, { ...snapshot, sizeBytes });
     const recoveryFile = parseRecoveryFileName(name);
-    if (recoveryFile !== undefined) this.#recoveryFiles.set(name, { ...recoveryFile, sizeBytes });
+    if (recoveryFile !== undefined) return void this.#recoveryFiles.set(name, { ...recoveryFile, sizeBytes });
+    const historyFile = parseHistoryFileName(name);
+    if (historyFile !== undefined) this.#historyFiles.set(name, { ...historyFile, sizeBytes });
   }
 
   remove(name: string): void {
     this.#snapshots.delete(name);
     this.#segments.delete(name);
     this.#recoveryFiles.delete(name);
+    this.#historyFiles.delete(name);
   }
 
   has(name: string): boolean {
-    return this.#segments.has(name) || this.#snapshots.has(name) || this.#recoveryFiles.has(name);
+    return [this.#segments, this.#snapshots, this.#recoveryFiles, this.#historyFiles].some((files) => files.has(name));
   }
 
   files(): (Snapshot | Segment | RecoveryFile)[] {
     return [...this.#snapshots.values(), ...this.#segments.values(), ...this.#recoveryFiles.values()];
   }
 
+  historyFiles(): HistoryFile[] {
+    return [...this.#historyFiles.values()];
+  }
+
+  /** `files()` and `historyFiles()`. */
+  allFiles(): CatalogFile[] {
+    return [...this.files(), ...this.historyFiles()];
+  }
+
+  /** Of the history that this series belongs to. */
+  notices(series: string): (SavedNotice & StoredFile)[] {
+    return this.historyFiles()
+      .filter((file) => file.kind === "notice")
+      .filter((notice) => series.startsWith(notice.series));
+  }
+
+  /** The files of a listing that the owner has neither known nor added meanwhile. Call it before `reconcile`. */
+  newIn(known: readonly StoredFile[], listed: readonly StoredFile[]): StoredFile[] {
+    const knownNames = new Set(known.map(({ name }) => name));
+    return listed.filter(({ name }) => !knownNames.has(name) && !this.has(name) && !this.#truncated.has(name));
+  }
+
   /**
    * Takes in a new listing. What the owner added or removed while it was being made stays so.
-   * @param known `files()` when the listing began
+   * @param known the files of the listed folders when the listing began
+   * @param folder the only one that was listed
    * @returns the files that are missing or truncated, which are no longer in the catalog
    */
-  reconcile(known: readonly StoredFile[], listed: readonly StoredFile[]): StoredFile[] {
+  reconcile(known: readonly StoredFile[], listed: readonly StoredFile[], folder = ""): StoredFile[] {
     const sizes = new Map(listed.map(({ name, sizeBytes }) => [name, sizeBytes]));
     const lost = known.filter(({ name, sizeBytes }) => this.has(name) && (sizes.get(name) ?? -1) < sizeBytes);
     for (const { name, sizeBytes } of lost) {
@@ -79,7 +110,7 @@ export class Catalog {
       this.#truncated.set(name, sizeBytes);
     }
     for (const [name, wholeBytes] of this.#truncated)
-      if ((sizes.get(name) ?? Infinity) >= wholeBytes) this.#truncated.delete(name);
+      if (name.startsWith(folder) && (sizes.get(name) ?? Infinity) >= wholeBytes) this.#truncated.delete(name);
     const knownNames = new Set(known.map(({ name }) => name));
     for (const file of listed) if (!knownNames.has(file.name) && !this.#truncated.has(file.name)) this.add(file);
     return lost;
@@ -169,9 +200,19 @@ export function containedSegments(segments: readonly Segment[]): Segment[] {
 
 /** The last change in any of the segments. */
 export function tipOf(segments: readonly Segment[]): Point | undefined {
+  const last = tipSegment(segments);
+  return last && { revision: last.lastRevision, atMs: last.atMs };
+}
+
+export function tipSegment(segments: readonly Segment[]): Segment | undefined {
   let last: Segment | undefined;
   for (const segment of segments) if (segment.lastRevision > (last?.lastRevision ?? 0)) last = segment;
-  return last && { revision: last.lastRevision, atMs: last.atMs };
+  return last;
+}
+
+/** The state that a file ends with. */
+export function stateOf(file: Snapshot | Segment): ArchivedState {
+  return { revision: "lastRevision" in file ? file.lastRevision : file.revision, digest: file.digest };
 }
 
 export function totalBytes(files: readonly StoredFile[]): number {

@@ -2,6 +2,7 @@
 import type { GapRecord } from "../policy/records.ts";
 import type { SnapshotSchedule } from "../policy/schedule.ts";
 import { Catalog, type StoredFile } from "./catalog.ts";
+import { isSameHistory } from "./names.ts";
 import type { RetentionScope } from "./retention.ts";
 import { obsoleteFiles } from "./upload-plan.ts";
 
@@ -13,11 +14,12 @@ export interface LossView {
   readonly scope: RetentionScope;
 }
 
-/** Leaves out what had expired anyway, which a lifecycle rule or another member may have deleted. */
+/** Leaves out other histories, and what had expired anyway, which a lifecycle rule or another member may have deleted. */
 export function neededAmongLost({ catalog, lost, schedule, scope }: LossView): StoredFile[] {
-  if (lost.length === 0) return [];
-  const obsolete = new Set(obsoleteFiles(new Catalog([...catalog.files(), ...lost]), schedule, scope));
-  return lost.filter(({ name }) => !obsolete.has(name));
+  const own = new Catalog(lost).files().filter(({ series = "" }) => isSameHistory(series, scope.series));
+  if (own.length === 0) return [];
+  const obsolete = new Set(obsoleteFiles(new Catalog([...catalog.allFiles(), ...lost]), schedule, scope));
+  return own.filter(({ name }) => !obsolete.has(name));
 }
 
 /** The part of the series' newest window that can no longer be restored. */

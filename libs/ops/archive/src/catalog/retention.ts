@@ -5,9 +5,12 @@
 //  I2. Nothing is deleted before the current series has a snapshot here. That snapshot and the changes after it stay.
 //  I3. Neither a burst of extra snapshots nor one run with a wrong clock shortens the period that is covered.
 //  I4. A series keeps its newest recovery files for as long as it has a snapshot.
+//  I5. Another history's files are deleted only if this one follows it. In a destination that others can reach, it must
+//      also have stayed silent for a day, because its cluster may only be down or cut off.
 import type { SnapshotSchedule } from "../policy/schedule.ts";
-import { totalBytes, type Catalog, type Segment, type Snapshot } from "./catalog.ts";
-import { clusterOfSeries } from "./names.ts";
+import { totalBytes, type Catalog, type HistoryFile, type Segment, type Snapshot } from "./catalog.ts";
+import { follows, historiesOf, linkTo } from "./histories.ts";
+import { clusterOfSeries, historyOfSeries, isSameHistory } from "./names.ts";
 
 export interface RetentionScope {
   readonly series: string;
@@ -26,6 +29,7 @@ export interface RetentionScope {
 const recoveryFilesKept = 3;
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
+export const silenceMsMin = dayMs;
 /** Weeks begin on Monday, and 1970 began on a Thursday. */
 const weekOffsetMs = 3 * dayMs;
 
@@ -34,9 +38,15 @@ export function expiredFiles(catalog: Catalog, schedule: SnapshotSchedule, scope
   const [newest] = catalog.snapshots(scope.series);
   if (newest === undefined) return []; // I2
   if (scope.isHeld === true) return [];
-  const isOwn = ({ series }: { readonly series?: string }): boolean =>
-    series === undefined ? scope.isPrivate === true : clusterOfSeries(series) === clusterOfSeries(scope.series);
-  const snapshots = [newest, ...catalog.snapshots().filter((snapshot) => snapshot !== newest && isOwn(snapshot))];
+  const line = prunableHistories(catalog, schedule, scope);
+  const ageOf = ({ series }: { readonly series?: string }): number => {
+    if (series === undefined) return scope.isPrivate === true ? line.length : -1;
+    return clusterOfSeries(series) === clusterOfSeries(scope.series) ? line.indexOf(historyOfSeries(series)) : -1;
+  };
+  const isOwn = (file: { readonly series?: string }): boolean => ageOf(file) >= 0;
+  // Revisions order the snapshots of one history only.
+  const older = catalog.snapshots().filter((snapshot) => snapshot !== newest && isOwn(snapshot));
+  const snapshots = [newest, ...older.sort((left, right) => ageOf(left) - ageOf(right))];
   const recent = recentSnapshots(snapshots, schedule, scope.nowMs);
   const kept = new Set([
     newest,
@@ -55,14 +65,44 @@ export function expiredFiles(catalog: Catalog, schedule: SnapshotSchedule, scope
   const recoveryFiles = catalog.recoveryFiles(scope.series).length > 0 ? catalog.recoveryFiles().filter(isOwn) : [];
   // A newer series has its recovery file before its first snapshot.
   const orphaned = recoveryFiles.filter(
-    ({ series, revision }) => !keptSeries.has(series) && revision < newest.revision,
+    ({ series, revision }) =>
+      !keptSeries.has(series) && (revision < newest.revision || !isSameHistory(series, scope.series)),
   );
   return [
     ...snapshots.filter((snapshot) => !kept.has(snapshot)),
     ...orphaned, // I4
+    ...spentHistoryFiles(catalog, scope.series, isOwn),
     ...segments.filter((segment) => !isNeeded(segment) && !isCurrent(segment, newest) && !backlog.has(segment)),
     ...overLimit(segments.filter(isNeeded), newest, scope.segmentBytesMax),
   ].map(({ name }) => name);
+}
+
+/** This history, and then those that count as its past, newest first (I5). */
+function prunableHistories(catalog: Catalog, schedule: SnapshotSchedule, scope: RetentionScope): string[] {
+  const histories = historiesOf(catalog, clusterOfSeries(scope.series));
+  const own = histories.find(({ id }) => id === historyOfSeries(scope.series));
+  if (own === undefined) return [];
+  const [newest, previous = newest] = catalog
+    .snapshots()
+    .filter(({ series = "" }) => isSameHistory(series, scope.series));
+  const nowMs = Math.min(scope.nowMs, (previous?.atMs ?? 0) + 2 * schedule.intervalMs); // I3
+  const past = histories.filter((other) => {
+    if (!follows(own, other)) return false;
+    const sinceMs = Math.max(linkTo(own, other)?.atMs ?? Infinity, other.lastActiveMs);
+    return scope.isPrivate === true || nowMs - sinceMs >= silenceMsMin;
+  });
+  return [own, ...past].map(({ id }) => id);
+}
+
+/** They go in a later pass than the backups that they describe, whose deletion may fail. */
+function spentHistoryFiles(catalog: Catalog, series: string, isOwn: (file: HistoryFile) => boolean): HistoryFile[] {
+  const idsOf = (files: readonly { readonly series?: string }[]) =>
+    new Set(files.map((file) => historyOfSeries(file.series ?? "")));
+  const [withBackups, present] = [idsOf(catalog.files()), idsOf(catalog.allFiles())];
+  return catalog.historyFiles().filter((file) => {
+    if (!isSameHistory(file.series, series)) return isOwn(file) && !withBackups.has(historyOfSeries(file.series));
+    return file.kind === "link" && !present.has(file.earlier);
+  });
 }
 
 export function supersededRecoveryFiles(catalog: Catalog, series: string): string[] {

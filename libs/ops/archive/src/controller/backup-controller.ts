@@ -8,8 +8,6 @@ import { clusterOfSeries } from "../catalog/names.ts";
 import { nextDueMs } from "../policy/due.ts";
 import {
   backupKeys,
-  decodeRecord,
-  encodeRecord,
   lastSnapshotKey,
   snapshotScheduleKey,
   type DestinationRecord,
@@ -23,9 +21,11 @@ import { TransferThread } from "../storage/transfer-thread.ts";
 import { leads, type BackupOptions } from "./backup-store.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
 import { DirectoryGuard } from "./directory-guard.ts";
+import { hasAnchor, HistoryKeeper } from "./history-keeper.ts";
+import { Lineage, QuorumError } from "./lineage.ts";
 import { PolicyReview } from "./policy-review.ts";
 import { RecordWriter } from "./record-writer.ts";
-import { directoryOf, keysVersion, seriesOf, withRecoveryRecipient } from "./series.ts";
+import { directoryOf, keysVersion, seriesOf, withRecoveryRecipient, type SeriesContext } from "./series.ts";
 import { Session } from "./session.ts";
 
 const tickMs = 1_000;
@@ -41,7 +41,7 @@ interface Wanted {
   readonly key: string;
   readonly schedule: SnapshotSchedule;
   readonly policyRevision: number;
-  readonly historyId: string;
+  readonly history: HistoryRecord;
 }
 
 export class BackupController {
@@ -49,6 +49,7 @@ export class BackupController {
   readonly records: RecordWriter;
   readonly #options: BackupOptions;
   readonly #review: PolicyReview;
+  readonly #histories: HistoryKeeper;
   readonly #clusterKeys: ClusterKeys | undefined;
   readonly #timer: Timer;
   readonly #unsubscribe: () => void;
@@ -56,6 +57,8 @@ export class BackupController {
   #failed: { readonly key: string; readonly retryAtMs: number; readonly error: string } | undefined;
   #policy: { readonly revision: number; readonly schedule: SnapshotSchedule | undefined } | undefined;
   #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
+  /** The key of a session that a compaction has overtaken, until the next one is open. */
+  #overtaken: string | undefined;
   #bootstrappedAtMs: number | undefined;
   #reconciling: Promise<void> | undefined;
   #keys: { readonly schedule: SnapshotSchedule; readonly atMs: number; readonly version: string } | undefined;
@@ -66,6 +69,7 @@ export class BackupController {
     this.#options = options;
     this.records = new RecordWriter(options);
     this.#review = new PolicyReview(platform, options, this.records);
+    this.#histories = new HistoryKeeper(platform, options);
     this.#clusterKeys = options.installation && new ClusterKeys(platform, options.installation);
     this.#timer = options.timers.every(tickMs, () => this.#tick());
     this.#unsubscribe = options.store.onLeaderChange(() => queueMicrotask(() => this.#tick()));
@@ -117,12 +121,13 @@ export class BackupController {
     const policyRevision = store.read(snapshotScheduleKey)?.modRevision ?? 0;
     // Before any wait, so that no later change is written under a key that has been replaced.
     if (this.#open?.key.startsWith(`${policyRevision}/`) === false) await this.#closeSession();
+    if (this.#histories.hasEnded) await this.#closeSession();
     // Without a leader, this member's state may be out of date. An open session continues.
     if (store.leader() === undefined) return this.#open?.session.tick();
     this.records.flush();
     this.#review.tick();
     const wanted = schedule && (await this.#wanted(schedule, policyRevision));
-    if (this.#open?.key !== wanted?.key) await this.#closeSession();
+    if (this.#open?.key !== wanted?.key || this.#overtaken === wanted?.key) await this.#closeSession();
     if (this.#failed?.key !== wanted?.key) this.#failed = undefined;
     if (wanted !== undefined && this.#open === undefined && clock.monotonicMs() >= (this.#failed?.retryAtMs ?? 0))
       await this.#openSession(wanted);
@@ -152,23 +157,21 @@ export class BackupController {
     this.records.set(backupKeys.leader, record);
   }
 
-  #directory(schedule: SnapshotSchedule): { directory: BackupDirectory; guard: DirectoryGuard } {
+  #directory(schedule: SnapshotSchedule, history?: string): { directory: BackupDirectory; guard: DirectoryGuard } {
     const path = directoryOf(schedule, this.#options.installation);
     const guard = new DirectoryGuard(this.#platform, path, this.#options, this.records);
-    return {
-      directory: new BackupDirectory(this.#platform, path, this.#options.store.member, () => guard.require()),
-      guard,
-    };
+    const writer = { member: this.#options.store.member, history };
+    return { directory: new BackupDirectory(this.#platform, path, writer, () => guard.require()), guard };
   }
 
   async #wanted(schedule: SnapshotSchedule, policyRevision: number): Promise<Wanted | undefined> {
     const { store, installation } = this.#options;
     const isContinuous = continuousTargets(schedule, installation?.isServer === true).directory;
     const { directory } = this.#directory(schedule);
-    const historyId = await this.#historyId(isContinuous ? directory : undefined);
-    if (historyId === undefined) return undefined;
+    const history = await this.#history(isContinuous ? directory : undefined);
+    if (history === undefined) return undefined;
     const version = await this.#keysVersion(schedule);
-    const wanted = { key: `${policyRevision}/${historyId}${version}`, schedule, policyRevision, historyId };
+    const wanted = { key: `${policyRevision}/${history.id}${version}`, schedule, policyRevision, history };
     if (leads(store)) return wanted;
     if (!isContinuous) return undefined;
     const leader = store.leader() ?? "";
@@ -190,19 +193,16 @@ export class BackupController {
     return this.#keys.version;
   }
 
-  /** The leader starts a history if this store has none. */
-  async #historyId(directory: BackupDirectory | undefined): Promise<string | undefined> {
+  /** The leader starts a history if this store has none with an anchor. Any member replaces one that it has ended. */
+  async #history(directory: BackupDirectory | undefined): Promise<HistoryRecord | undefined> {
     const { store } = this.#options;
-    const row = store.read(backupKeys.history);
-    const history = decodeRecord<HistoryRecord>(row?.value);
-    if (history?.storeId === store.storeId) return history.id;
-    if (!leads(store) || !this.#isBootstrapped()) return undefined;
+    const { current, hasEnded } = this.#histories;
+    if (current !== undefined && (hasAnchor(current) || !leads(store))) return current;
+    if (!hasEnded && (!leads(store) || !this.#isBootstrapped())) return undefined;
+    await this.#closeSession();
     await directory?.mark(store.storeId).catch(() => undefined); // The session reports the error.
-    const created: HistoryRecord = { storeId: store.storeId, id: this.#platform.random.bytes(4).toString("hex") };
-    const unchanged = new Map([[backupKeys.history, row?.modRevision ?? 0]]);
-    return (await store.write(new Map([[backupKeys.history, encodeRecord(created)]]), unchanged))
-      ? created.id
-      : undefined;
+    await this.#histories.start();
+    return this.#histories.current;
   }
 
   /** The default schedule of a new cluster would otherwise save an empty store. */
@@ -213,29 +213,41 @@ export class BackupController {
     return clock.monotonicMs() - (this.#bootstrappedAtMs ?? Infinity) >= bootstrapMs;
   }
 
-  async #openSession({ key, schedule, policyRevision, historyId }: Wanted): Promise<void> {
+  async #openSession({ key, schedule, policyRevision, history }: Wanted): Promise<void> {
     const { store, installation, clock } = this.#options;
-    const { directory, guard } = this.#directory(schedule);
+    const { directory, guard } = this.#directory(schedule, history.id);
     const continuous = continuousTargets(schedule, installation?.isServer === true);
     try {
-      const series = await seriesOf(this.#platform, schedule, historyId, installation);
+      const series = await seriesOf(this.#platform, schedule, history, installation);
       if (continuous.directory) await directory.mark(store.storeId);
       await directory.adoptCheckpoints((other) => clusterOfSeries(other) === clusterOfSeries(series));
       await directory.reload();
-      const context = {
+      const context: SeriesContext = {
         ...this.#options,
         schedule: await withRecoveryRecipient(this.#platform, schedule, installation),
         policyRevision,
         series,
+        history,
+        lineage: hasAnchor(history) ? new Lineage(this.#options, history.id) : undefined,
+        isCurrent: () => this.#histories.current?.id === history.id,
+        endHistory: (end) => this.#histories.end(history.id, end),
         continuous,
         directory,
         keys: this.#clusterKeys,
         transfers: new TransferThread(this.#platform),
         records: this.records,
       };
-      this.#open = { key, guard, session: new Session(this.#platform, context, () => this.#tick()) };
-      this.#failed = undefined;
+      const hasGap = this.#overtaken === key;
+      const session = await Session.open(this.#platform, context, {
+        hasGap,
+        onPolicyChange: () => this.#tick(),
+        onCompacted: () => (this.#overtaken = key),
+      });
+      this.#open = { key, guard, session };
+      [this.#failed, this.#overtaken] = [undefined, undefined];
     } catch (error) {
+      // Neither is a failure of the directory. The next tick continues.
+      if (this.#histories.hasEnded || error instanceof QuorumError) return;
       const isNew = this.#failed?.error !== messageOf(error);
       this.#failed = { key, retryAtMs: clock.monotonicMs() + reopenMs, error: messageOf(error) };
       this.#reportFailure(schedule, directory.path, isNew);

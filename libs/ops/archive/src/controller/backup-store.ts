@@ -69,6 +69,8 @@ export const backupLimitsDefault = {
   /** The directory and the bucket are listed this often, so that `status` notices a loss within a minute. */
   directoryAuditMs: 15_000,
   bucketAuditMs: 45_000,
+  /** The bucket's `histories/` is listed this often, so that two clusters find each other within a minute. */
+  historyAuditMs: 15_000,
   /** Between a snapshot and one that a broken or long chain calls for. */
   extraSnapshotPauseMs: 10_000,
   /** Changes that wait in memory for the directory. Further ones wait in the store's history. */

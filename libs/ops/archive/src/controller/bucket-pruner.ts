@@ -27,7 +27,7 @@ export class BucketPruner {
     if (clock.monotonicMs() < (this.#deniedAtMs ?? -Infinity) + pauseAfterDenialMs) return;
     const obsolete = new Set(obsoleteFiles(remote, schedule, retentionScope(this.#context)));
     const recoveryFiles = new Set(remote.recoveryFiles().map(({ name }) => name));
-    const files = remote.files().filter(({ name }) => obsolete.has(name));
+    const files = remote.allFiles().filter(({ name }) => obsolete.has(name));
     let denials = 0;
     for (const { name, series } of files.sort((left, right) => left.atMs - right.atMs)) {
       if (signal.aborted || denials === denialsMax) break;

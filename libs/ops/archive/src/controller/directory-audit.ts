@@ -3,6 +3,7 @@ import { messageOf } from "@triarch/base";
 import { lostPeriod } from "../catalog/loss.ts";
 import { obsoleteFiles } from "../catalog/upload-plan.ts";
 import { backupKeys, type GapRecord } from "../policy/records.ts";
+import type { DestinationWatch } from "./destination-watch.ts";
 import { retentionScope, type SeriesContext } from "./series.ts";
 
 /** A share whose server is gone blocks instead of failing. */
@@ -12,14 +13,18 @@ export class DirectoryAudit {
   /** As of the last listing. */
   restorableFromMs: number | undefined;
   readonly #context: SeriesContext;
+  readonly #watch: DestinationWatch;
   readonly #onListed: () => void;
+  /** The listings take turns, so that nothing is pruned while another writer's files are being checked. */
+  #turn: Promise<unknown> = Promise.resolve();
   #startedAtMs: number;
   #isListing = false;
   #failure: string | undefined;
 
   /** @param context its directory has been listed */
-  constructor(context: SeriesContext, onListed: () => void) {
+  constructor(context: SeriesContext, watch: DestinationWatch, onListed: () => void) {
     this.#context = context;
+    this.#watch = watch;
     this.#onListed = onListed;
     this.#startedAtMs = context.clock.monotonicMs();
     this.restorableFromMs = context.directory.catalog.restorableFromMs(context.series);
@@ -53,14 +58,22 @@ export class DirectoryAudit {
       segmentBytesMax: limits.segmentBytesMax,
     });
     await directory.remove(obsolete);
+    await directory.removeLeftovers(this.#context.clock.nowMs());
     if (obsolete.length > 0) logger.info({ files: obsolete.length }, "deleted expired backups");
     this.restorableFromMs = directory.catalog.restorableFromMs(series);
   }
 
-  async #list(): Promise<void> {
+  #list(): Promise<void> {
+    const listing = this.#turn.then(() => this.#listNow());
+    this.#turn = listing.catch(() => undefined);
+    return listing;
+  }
+
+  async #listNow(): Promise<void> {
     const { directory, schedule, series, records, store, logger } = this.#context;
     const { catalog, path: location } = directory;
-    const lost = await directory.reload();
+    const { lost, appeared } = await directory.reload();
+    await this.#watch.review(appeared);
     const period = lostPeriod({ catalog, lost, schedule, scope: retentionScope(this.#context) });
     if (period !== undefined) {
       logger.warn({ location, files: lost.length, first: lost[0]?.name }, "backups are missing or truncated");

@@ -135,7 +135,7 @@ export class PolicyReview {
     const { store, installation } = this.#options;
     const { s3, drill, recipients = [] } = checkSchedule(policy);
     await encrypterOf(policy, { platform: this.#platform });
-    await seriesOf(this.#platform, policy, "", installation);
+    await seriesOf(this.#platform, policy, { id: "" }, installation);
     const path = directoryOf(policy, installation);
     const guard = new DirectoryGuard(this.#platform, path, this.#options, this.#records);
     const current = decodeRecord<BackupPolicy>(store.read(snapshotScheduleKey)?.value);
@@ -143,7 +143,7 @@ export class PolicyReview {
       proposal.namesDirectory === true || current === undefined || directoryOf(current, installation) !== path;
     const notes = isNamed ? await guard.accept() : [];
     if (!isNamed) await guard.require();
-    const directory = new BackupDirectory(this.#platform, path, store.member, () => Promise.resolve());
+    const directory = new BackupDirectory(this.#platform, path, { member: store.member }, () => Promise.resolve());
     const sample = directory.temporaryPath("check");
     await using cleanup = new AsyncDisposableStack();
     await this.#platform.files.writeFile(sample, "check", { mode: 0o600, flush: true });

@@ -3,12 +3,14 @@
 import { BackupError, cipherOf } from "@triarch/backup";
 import { equalBytes, messageOf, type Timer, utf8 } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
-import { containedSegments, tipOf, totalBytes } from "../catalog/catalog.ts";
+import { containedSegments, totalBytes } from "../catalog/catalog.ts";
 import { segmentName } from "../catalog/names.ts";
 import { ChangeBuffer, mergeBatches, type ChangeBatch } from "../format/change-buffer.ts";
+import { digestOf } from "../format/change-sum.ts";
 import { encodeSegment } from "../format/segment.ts";
-import { backupKeys, snapshotScheduleKey, type GapRecord } from "../policy/records.ts";
-import { leads, type ChangeWatch } from "./backup-store.ts";
+import { snapshotScheduleKey } from "../policy/records.ts";
+import type { ChangeWatch } from "./backup-store.ts";
+import type { ChainStart } from "./chain-start.ts";
 import type { SeriesContext } from "./series.ts";
 
 /** The changes of one operation, such as a rollout's first writes, go into one segment. */
@@ -23,6 +25,8 @@ export interface RecorderEvents {
   /** The directory's catalog has changed. */
   readonly onWritten: () => void;
   readonly onPolicyChange: () => void;
+  /** The next change has been compacted, so this recorder takes no more. */
+  readonly onCompacted: () => void;
 }
 
 export class Recorder {
@@ -30,26 +34,31 @@ export class Recorder {
   error: string | undefined;
   readonly #context: SeriesContext;
   readonly #events: RecorderEvents;
-  #buffer!: ChangeBuffer;
+  readonly #buffer: ChangeBuffer;
   #watch: ChangeWatch | undefined;
   /** Cut, but not written yet. */
   #batch: ChangeBatch | undefined;
   /** The segments since the last merge. */
   #recent: ChangeBatch[] = [];
-  #writtenRevision = 0;
+  #writtenRevision: number;
   #checkpoint = { revision: 0, atMs: 0 };
   #waitingSinceMs: number | undefined;
   #nextCutMs = 0;
   #timer: Timer | undefined;
   #writing: Promise<void> | undefined;
 
-  constructor(context: SeriesContext, events: RecorderEvents) {
+  constructor(context: SeriesContext, start: ChainStart, events: RecorderEvents) {
     this.#context = context;
     this.#events = events;
-    const { directory, series, store, clock } = context;
+    const { store, clock, lineage } = context;
     this.#checkpoint.atMs = clock.monotonicMs();
-    const tip = tipOf(directory.catalog.segments(series)) ?? directory.catalog.snapshots(series)[0];
-    this.#follow(tip?.revision ?? store.revision());
+    this.#buffer = new ChangeBuffer(start, (id) => store.leaseTtlSeconds(id));
+    this.#writtenRevision = start.revision;
+    lineage?.follow(() => this.#buffer.position);
+    this.#watch = store.watch(start.revision + 1, {
+      onEvents: (changes) => this.#take(changes),
+      onCompacted: () => queueMicrotask(events.onCompacted),
+    });
   }
 
   /** No revision up to this one will still be written. */
@@ -69,7 +78,8 @@ export class Recorder {
   }
 
   tick(): void {
-    const { clock, limits } = this.#context;
+    const { clock, limits, lineage } = this.#context;
+    lineage?.tick();
     if (clock.monotonicMs() - this.#checkpoint.atMs < limits.checkpointIntervalMs) return;
     if (this.#timer === undefined && this.#writing === undefined) this.#run(() => this.#writeCheckpoint());
   }
@@ -89,16 +99,6 @@ export class Recorder {
     }
   }
 
-  #follow(afterRevision: number): void {
-    const { store } = this.#context;
-    this.#buffer = new ChangeBuffer(afterRevision, (id) => store.leaseTtlSeconds(id));
-    this.#writtenRevision = afterRevision;
-    this.#watch = store.watch(afterRevision + 1, {
-      onEvents: (events) => this.#take(events),
-      onCompacted: () => queueMicrotask(() => this.#skipGap()),
-    });
-  }
-
   #take(events: readonly Event[]): boolean {
     const { clock, limits } = this.#context;
     if (this.#buffer.readyBytes > limits.bufferBytesMax) return false;
@@ -107,22 +107,6 @@ export class Recorder {
     if (events.some(({ kv }) => kv !== undefined && equalBytes(kv.key, policyKey)))
       queueMicrotask(this.#events.onPolicyChange);
     return true;
-  }
-
-  #skipGap(): void {
-    const { store, directory, series, records, clock, logger } = this.#context;
-    if (this.#watch === undefined) return;
-    const tip = tipOf(directory.catalog.segments(series)) ?? directory.catalog.snapshots(series)[0];
-    const afterRevision = tip?.revision ?? this.#writtenRevision;
-    logger.warn({ afterRevision }, "changes were compacted before they were archived; a snapshot starts a new chain");
-    // A follower's directory lacks what happened while it was down, which the leader's has.
-    if (tip !== undefined && leads(store)) {
-      const gap: GapRecord = { location: directory.path, afterRevision, fromMs: tip.atMs, untilMs: clock.nowMs() };
-      records.set(backupKeys.gap, gap);
-    }
-    [this.#batch, this.#recent, this.#waitingSinceMs] = [undefined, [], undefined];
-    this.#follow(store.revision());
-    this.#events.onWritten();
   }
 
   #schedule(): void {
@@ -166,12 +150,10 @@ export class Recorder {
         `the changes in ${directory.path} have reached their limit, because nothing is being pruned`,
       );
     await directory.writeSegment(...(await this.#encode(batch)));
-    if (this.#batch === batch) {
-      this.#batch = undefined;
-      this.#recent.push(batch);
-      this.#writtenRevision = batch.lastRevision;
-      this.#waitingSinceMs = this.#buffer.readyBytes > 0 ? cutAtMs : undefined;
-    }
+    this.#batch = undefined;
+    this.#recent.push(batch);
+    this.#writtenRevision = batch.lastRevision;
+    this.#waitingSinceMs = this.#buffer.readyBytes > 0 ? cutAtMs : undefined;
     this.#events.onWritten();
   }
 
@@ -184,7 +166,8 @@ export class Recorder {
     this.#recent = [];
     if (count < Math.min(mergeCountMin, limits.mergeCount)) return;
     await directory.writeSegment(...(await this.#encode(mergeBatches([first, ...others]))));
-    await directory.remove(containedSegments(directory.catalog.segments(series)).map(({ name }) => name));
+    if (this.#context.isCurrent())
+      await directory.remove(containedSegments(directory.catalog.segments(series)).map(({ name }) => name));
     this.#events.onWritten();
   }
 
@@ -199,7 +182,8 @@ export class Recorder {
   async #encode(batch: ChangeBatch): Promise<[name: string, content: Uint8Array]> {
     const { series, schedule, transfers } = this.#context;
     const { recipients, keyFile } = schedule;
-    const segment = { ...batch, series, cipher: cipherOf(schedule) };
+    const digests = batch.sums && { previous: digestOf(batch.sums.before), digest: digestOf(batch.sums.after) };
+    const segment = { ...batch, ...digests, series, cipher: cipherOf(schedule) };
     const plain = await encodeSegment(segment, batch.records);
     const content = segment.cipher ? await transfers.call("encrypt", plain, { recipients, keyFile }) : plain;
     return [segmentName(segment), content];

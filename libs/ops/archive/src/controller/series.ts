@@ -4,12 +4,14 @@ import { createHash } from "node:crypto";
 import { cipherOf, protectionId, readBundle, withoutReplacedKeys, type BundleDescription } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import type { RetentionScope } from "../catalog/retention.ts";
-import { isRetentionHeld } from "../policy/records.ts";
+import { isRetentionHeld, type HistoryRecord } from "../policy/records.ts";
 import type { BackupDirectory } from "../storage/backup-directory.ts";
 import type { TransferThread } from "../storage/transfer-thread.ts";
 import { continuousTargets, type SnapshotSchedule } from "../policy/schedule.ts";
 import type { BackupOptions, Installation } from "./backup-store.ts";
 import { readDescription, recoveryKeyIn, type ClusterKeys } from "./cluster-keys.ts";
+import { clusterOfHistory, type HistoryEnd } from "./history-keeper.ts";
+import type { Lineage } from "./lineage.ts";
 import type { RecordWriter } from "./record-writer.ts";
 
 /** What the parts of a session share. */
@@ -17,6 +19,13 @@ export interface SeriesContext extends BackupOptions {
   readonly schedule: SnapshotSchedule;
   readonly policyRevision: number;
   readonly series: string;
+  readonly history: HistoryRecord;
+  /** Undefined in a history without an anchor. */
+  readonly lineage: Lineage | undefined;
+  /** False once the store has another history, or this member has ended it. */
+  readonly isCurrent: () => boolean;
+  /** The session is closed, and the next one has a new history. */
+  readonly endHistory: (end: HistoryEnd) => void;
   /** Undefined for a master without a supervisor. */
   readonly keys: ClusterKeys | undefined;
   readonly continuous: ReturnType<typeof continuousTargets>;
@@ -34,7 +43,7 @@ const ownEncryptionKeys = /^files\/encryption-provider-config/;
 export async function seriesOf(
   platform: Platform,
   schedule: SnapshotSchedule,
-  historyId: string,
+  history: Pick<HistoryRecord, "id" | "cluster">,
   installation: Installation | undefined,
 ): Promise<string> {
   const { usesDataDirectory, directory, s3 } = schedule;
@@ -51,7 +60,7 @@ export async function seriesOf(
     ? []
     : await readBundle(await readDescription(platform, installation), { platform }))
     if (distinguishing.test(name)) variant.update(content);
-  return `${installation?.clusterId ?? historyId.slice(0, 6)}-${historyId}-${variant.digest("hex").slice(0, 8)}`;
+  return `${clusterOfHistory(history, installation?.clusterId)}-${history.id}-${variant.digest("hex").slice(0, 8)}`;
 }
 
 /** The cluster's keys go only into a backup that is encrypted. */

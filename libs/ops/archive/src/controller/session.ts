@@ -6,6 +6,8 @@ import type { Platform } from "@triarch/platform";
 import { totalBytes } from "../catalog/catalog.ts";
 import { backupKeys, lastSnapshotKey, type DestinationRecord, type LastSnapshot } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";
+import { findChainStart, type ChainStart } from "./chain-start.ts";
+import { DestinationWatch } from "./destination-watch.ts";
 import { DirectoryAudit } from "./directory-audit.ts";
 import { Recorder } from "./recorder.ts";
 import { RecoveryWriter } from "./recovery-writer.ts";
@@ -18,10 +20,17 @@ const reportAfterMs = 3_000;
 
 /** "broken": the changes have no snapshot to start from. "long": they would take too long to replay. */
 type ChainState = "whole" | "broken" | "long";
-type DestinationState = Pick<DestinationRecord, "location" | "restorableFromMs" | "error" | "deniesDeletion">;
+type DestinationState = Omit<DestinationRecord, "series" | "member" | "failingSinceMs">;
+
+export interface SessionEvents {
+  readonly onPolicyChange: () => void;
+  /** Changes were compacted before they were archived. The session must be replaced. */
+  readonly onCompacted: () => void;
+}
 
 export class Session {
   readonly #context: SeriesContext;
+  readonly #watch: DestinationWatch;
   readonly #recorder: Recorder | undefined;
   readonly #snapshotter: Snapshotter;
   readonly #recovery: RecoveryWriter;
@@ -31,16 +40,46 @@ export class Session {
   /** Derived from the directory's catalog; undefined after a change. */
   #chain: ChainState | undefined;
 
-  /** @param context its directory has been listed */
-  constructor(platform: Platform, context: SeriesContext, onPolicyChange: () => void) {
+  /**
+   * @param context its directory has been listed
+   * @param options `hasGap`: the previous session was overtaken by a compaction
+   * @throws if the directory must not be continued, or the store has no quorum to prove that it may
+   */
+  static async open(
+    platform: Platform,
+    context: SeriesContext,
+    { hasGap, ...events }: SessionEvents & { readonly hasGap: boolean },
+  ): Promise<Session> {
+    const { directory, continuous } = context;
+    const watch = new DestinationWatch(context, {
+      location: directory.path,
+      catalog: directory.catalog,
+      write: (name, content) => directory.writeHistoryFile(name, content),
+      remove: (names) => directory.remove(names),
+    });
+    const ancestry = await watch.open();
+    const start = continuous.directory
+      ? await findChainStart(context, watch, hasGap ? "unknown" : ancestry)
+      : undefined;
+    await watch.review();
+    return new Session(platform, context, { watch, start }, events);
+  }
+
+  private constructor(
+    platform: Platform,
+    context: SeriesContext,
+    { watch, start }: { readonly watch: DestinationWatch; readonly start: ChainStart | undefined },
+    events: SessionEvents,
+  ) {
     this.#context = context;
-    this.#audit = new DirectoryAudit(context, () => (this.#chain = undefined));
+    this.#watch = watch;
+    this.#audit = new DirectoryAudit(context, watch, () => (this.#chain = undefined));
     this.#recovery = new RecoveryWriter(platform, context, () => this.#uploader?.recoveryFilesChanged());
     const onWritten = (): void => {
       this.#chain = undefined;
       this.#uploader?.segmentsChanged();
     };
-    this.#recorder = context.continuous.directory ? new Recorder(context, { onWritten, onPolicyChange }) : undefined;
+    this.#recorder = start && new Recorder(context, start, { ...events, onWritten });
     this.#snapshotter = new Snapshotter(platform, context, {
       isNeeded: () => this.#chainState() !== "whole" || this.#uploader?.needsSnapshot === true,
       onTaken: (name) => this.#afterSnapshot(name),
@@ -108,7 +147,7 @@ export class Session {
     const hasKeys = this.#recovery.files?.every(({ name }) => directory.catalog.has(name)) === true;
     const isRestorable = this.#recorder !== undefined && this.#chainState() !== "broken" && hasKeys;
     const restorableFromMs = isRestorable ? this.#audit.restorableFromMs : undefined;
-    return { location: directory.path, restorableFromMs, error };
+    return { location: directory.path, restorableFromMs, error, ...this.#watch.neighbours };
   }
 
   #needsThread(): boolean {
@@ -151,7 +190,8 @@ export class Session {
     else if (!this.#failingSince.has(key)) this.#failingSince.set(key, now);
     const since = this.#failingSince.get(key);
     const previous = records.get<DestinationRecord>(key);
-    const isEmpty = previous === undefined && state.error === undefined && state.restorableFromMs === undefined;
+    const { error, restorableFromMs, runningHistories, otherHistories } = state;
+    const isEmpty = (previous ?? error ?? restorableFromMs ?? runningHistories ?? otherHistories) === undefined;
     if (isEmpty || (since !== undefined && now.monotonicMs - since.monotonicMs < reportAfterMs)) return;
     if (state.error !== previous?.error) logger.warn(state, state.error ? "backups are failing" : "backups work again");
     const record: DestinationRecord = { series, member: store.member, ...state, failingSinceMs: since?.atMs };

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { cipherOf, writeChunks } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import { snapshotName } from "../catalog/names.ts";
+import { digestOf } from "../format/change-sum.ts";
 import { requireFreeSpace } from "../storage/backup-directory.ts";
 import { bundleOf, type SeriesContext } from "./series.ts";
 
@@ -23,7 +24,7 @@ export async function takeSnapshot(
   context: SeriesContext,
   signal: AbortSignal,
 ): Promise<TakenSnapshot> {
-  const { schedule, series, store, directory, transfers, clock, installation } = context;
+  const { schedule, series, store, directory, transfers, clock, installation, continuous, lineage } = context;
   const { recipients, keyFile, compress = false } = schedule;
   const cipher = cipherOf(schedule);
   // The plaintext of an encrypted backup stays off the backup medium.
@@ -33,6 +34,10 @@ export async function takeSnapshot(
   await platform.files.rm(scratchDir, { recursive: true, force: true });
   await platform.files.mkdir(scratchDir, { recursive: true, mode: 0o700 });
   try {
+    // In the same turn as the snapshot, and before a compaction can pass its revision.
+    const startRevision = store.revision();
+    const summing = continuous.directory ? lineage?.sumAt(startRevision) : undefined;
+    summing?.catch(() => undefined); // It is awaited below, unless the snapshot fails first.
     await using snapshot = await store.snapshot();
     // Rounded up, so that a restore to a time never starts from a snapshot with later changes.
     const atMs = Math.ceil(clock.nowMs() / 1000) * 1000;
@@ -43,7 +48,8 @@ export async function takeSnapshot(
     const bundle = await bundleOf(platform, schedule, installation);
     const protection = { recipients, keyFile };
     const sizeBytes = await transfers.call("pack", { snapshotFile, output, compress, protection, bundle });
-    const name = snapshotName({ atMs, revision, series }, { compress, cipher });
+    const sum = revision === startRevision ? await summing : await lineage?.sumAt(revision);
+    const name = snapshotName({ atMs, revision, series, digest: sum && digestOf(sum) }, { compress, cipher });
     await platform.files.rm(scratchDir, { recursive: true, force: true });
     await directory.publishSnapshot(output, name, sizeBytes);
     return { name, revision, sizeBytes, hash };

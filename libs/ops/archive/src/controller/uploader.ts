@@ -3,11 +3,13 @@
 import { join } from "node:path";
 import { BackupError, type S3Location } from "@triarch/backup";
 import type { Timer } from "@triarch/base";
-import { Catalog, chainAfter, tipOf, type StoredFile } from "../catalog/catalog.ts";
+import { Catalog, chainAfter, stateOf, tipOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
+import { historiesFolder } from "../catalog/history-names.ts";
 import { lostPeriod, neededAmongLost } from "../catalog/loss.ts";
 import { planSegmentUploads, planSnapshotUploads } from "../catalog/upload-plan.ts";
 import { backupKeys, type DestinationRecord, type GapRecord } from "../policy/records.ts";
 import { BucketPruner } from "./bucket-pruner.ts";
+import { DestinationWatch } from "./destination-watch.ts";
 import { retentionScope, type SeriesContext } from "./series.ts";
 import { UploadLane } from "./upload-lane.ts";
 
@@ -17,7 +19,8 @@ export interface UploaderEvents {
   readonly recoveryFiles: () => readonly StoredFile[] | undefined;
 }
 
-type BucketState = Pick<DestinationRecord, "location" | "restorableFromMs" | "error" | "deniesDeletion">;
+type BucketState = Omit<DestinationRecord, "series" | "member" | "failingSinceMs">;
+type LaneName = "segments" | "recovery" | "snapshots" | "audit" | "deletions";
 
 export class Uploader {
   /** The bucket's chain can continue only from a new snapshot. */
@@ -25,12 +28,17 @@ export class Uploader {
   readonly #context: SeriesContext;
   readonly #location: S3Location;
   readonly #events: UploaderEvents;
-  readonly #lanes: Readonly<Record<"segments" | "recovery" | "snapshots" | "audit" | "deletions", UploadLane>>;
+  readonly #lanes: Readonly<Record<LaneName, UploadLane>>;
   readonly #pruner: BucketPruner;
-  readonly #auditTimer: Timer;
+  readonly #timers: readonly Timer[];
   readonly #stop = new AbortController();
   /** Kept current by this member's own requests and by the audit. Only the first listing delays an upload. */
   #remote: Promise<Catalog> | undefined;
+  #watch: DestinationWatch | undefined;
+  /** Otherwise the next audit lists only the histories. */
+  #isFullAuditDue = false;
+  /** Another writer's files are in the catalog, and may not be this store's. */
+  #hasUncheckedFiles = false;
   /** Undefined until the bucket has been listed. */
   #window: { readonly fromMs: number | undefined } | undefined;
   #uploadedRevision: number | undefined;
@@ -51,10 +59,15 @@ export class Uploader {
       audit: lane((remote) => this.#audit(remote), 10_000),
       deletions: lane((remote) => this.#prune(remote), 300_000),
     };
-    this.#auditTimer = context.timers.every(context.limits.bucketAuditMs, () => {
+    const requestAudit = (isFull: boolean): void => {
+      this.#isFullAuditDue ||= isFull;
       // Otherwise a listing that takes longer than the interval would repeat for ever, and `upload` waits for it.
       if (!this.#lanes.audit.isBusy) this.#lanes.audit.request();
-    });
+    };
+    this.#timers = [
+      context.timers.every(context.limits.bucketAuditMs, () => requestAudit(true)),
+      context.timers.every(context.limits.historyAuditMs, () => requestAudit(false)),
+    ];
     this.#requestUploads();
   }
 
@@ -67,6 +80,7 @@ export class Uploader {
       restorableFromMs: this.needsSnapshot ? undefined : this.#window?.fromMs,
       error,
       deniesDeletion: this.#pruner.isDenied || undefined,
+      ...this.#watch?.neighbours,
     };
   }
 
@@ -91,6 +105,7 @@ export class Uploader {
   async upload(name: string): Promise<void> {
     const { audit, snapshots, deletions } = this.#lanes;
     // Files that were deleted by hand must not count as kept.
+    this.#isFullAuditDue = true;
     await audit.runNow();
     this.#required.scheduled = name;
     if (this.needsSnapshot) this.#window = { fromMs: undefined };
@@ -104,19 +119,46 @@ export class Uploader {
   /** A request in flight may still complete, which is harmless. */
   close(): void {
     this.#stop.abort();
-    this.#auditTimer.cancel();
+    for (const timer of this.#timers) timer.cancel();
     for (const lane of Object.values(this.#lanes)) lane.close();
   }
 
   #catalog(): Promise<Catalog> {
-    this.#remote ??= this.#context.transfers.call("list", this.#location).then(
-      (files) => new Catalog(files),
-      (error: unknown) => {
-        this.#remote = undefined;
-        throw error;
-      },
-    );
+    this.#remote ??= this.#open().catch((error: unknown) => {
+      this.#remote = undefined;
+      throw error;
+    });
     return this.#remote;
+  }
+
+  /** Nothing is uploaded before the bucket's tip has proved to be an ancestor of the store. */
+  async #open(): Promise<Catalog> {
+    const { transfers, series, continuous, records, clock } = this.#context;
+    const location = this.#location;
+    const catalog = new Catalog(await transfers.call("list", location));
+    const watch = new DestinationWatch(this.#context, {
+      location: location.url,
+      catalog,
+      write: async (name, content) => {
+        this.#stop.signal.throwIfAborted();
+        // First, so that a file whose response is lost does not count as another writer's.
+        catalog.add({ name, sizeBytes: content.length });
+        await transfers.call("put", location, name, content);
+      },
+      remove: async (names) => {
+        for (const name of names) if (await transfers.call("remove", location, name)) catalog.remove(name);
+      },
+    });
+    const ancestry = await watch.open();
+    const tip = tipOf(catalog.segments(series)) ?? catalog.snapshots(series)[0];
+    if (continuous.bucket && tip !== undefined && ancestry !== "ancestor") {
+      const gap = { location: location.url, afterRevision: tip.revision, fromMs: tip.atMs, untilMs: clock.nowMs() };
+      records.set(backupKeys.gap, gap satisfies GapRecord);
+      watch.end({ cause: "unproven", detail: `the store can no longer prove that it continues ${location.url}` });
+    }
+    await watch.review();
+    this.#watch = watch;
+    return catalog;
   }
 
   #requestUploads(): void {
@@ -125,11 +167,25 @@ export class Uploader {
     this.#lanes.snapshots.request();
   }
 
+  /** @param folder default: all. @returns the files that the bucket has lost */
+  async #list(remote: Catalog, folder?: string): Promise<StoredFile[]> {
+    const known = remote.allFiles().filter(({ name }) => name.startsWith(folder ?? ""));
+    const listed = await this.#context.transfers.call("list", this.#location, folder);
+    // An upload whose response was lost has left a file that the directory has too.
+    const appeared = remote.newIn(known, listed).filter(({ name }) => !this.#context.directory.catalog.has(name));
+    const lost = remote.reconcile(known, listed, folder);
+    this.#hasUncheckedFiles ||= appeared.length > 0;
+    await this.#watch?.review(appeared);
+    this.#hasUncheckedFiles = false;
+    return lost;
+  }
+
   /** What the bucket has lost is uploaded again if the directory has it, and is otherwise a gap. */
   async #audit(remote: Catalog): Promise<void> {
-    const { directory, schedule, series, transfers, records, logger } = this.#context;
-    const known = remote.files();
-    const lost = remote.reconcile(known, await transfers.call("list", this.#location));
+    const { directory, schedule, series, records, logger } = this.#context;
+    if (!this.#isFullAuditDue) return void (await this.#list(remote, historiesFolder));
+    const lost = await this.#list(remote);
+    this.#isFullAuditDue = false;
     this.#assess(remote);
     const view = { catalog: remote, lost, schedule, scope: retentionScope(this.#context) };
     const needed = neededAmongLost(view);
@@ -183,10 +239,21 @@ export class Uploader {
       records.set(backupKeys.gap, record);
     }
     for (const segment of segments) {
-      if (!(await this.#put(remote, segment))) return this.#lanes.segments.request();
+      const isUploaded = await this.#put(remote, segment).catch((error: unknown) => {
+        this.#recordTip(remote);
+        throw error;
+      });
+      if (!isUploaded) return this.#lanes.segments.request();
       if (segment.lastRevision <= (this.#uploadedRevision ?? 0)) this.#lanes.deletions.request();
       this.#uploadedRevision = Math.max(segment.lastRevision, this.#uploadedRevision ?? 0);
     }
+  }
+
+  /** After a long outage the store's history no longer proves the bucket's tip, which a new leader needs. */
+  #recordTip(remote: Catalog): void {
+    const { series, records } = this.#context;
+    const tip = tipSegment(remote.segments(series));
+    if (tip?.digest !== undefined) records.set(backupKeys.uploaded, stateOf(tip));
   }
 
   async #uploadSnapshots(remote: Catalog): Promise<void> {
@@ -229,6 +296,7 @@ export class Uploader {
   }
 
   async #prune(remote: Catalog): Promise<void> {
+    if (this.#hasUncheckedFiles) return;
     await this.#pruner.prune(remote, this.#stop.signal);
     this.#assess(remote);
   }

@@ -6,11 +6,14 @@ import { toByteString, type ByteString } from "@triarch/base";
 import { EventType, KeyValue, PersistedLease, type Event } from "@triarch/etcd-proto";
 import type { SegmentRange } from "../catalog/names.ts";
 import { backupKeyPrefix, snapshotScheduleKey } from "../policy/records.ts";
+import { RunningSum, type ChangeSum, type SumPoint } from "./change-sum.ts";
 import { recordHeaderBytes, recordKinds, type SegmentRecord } from "./segment.ts";
 
 export interface ChangeBatch extends SegmentRange {
   readonly records: readonly SegmentRecord[];
   readonly sizeBytes: number;
+  /** Before its first revision and after its last. Undefined in a history without an anchor. */
+  readonly sums: { readonly before: ChangeSum; readonly after: ChangeSum } | undefined;
 }
 
 interface Change {
@@ -38,12 +41,20 @@ export class ChangeBuffer {
   #readyBytes = 0;
   #readyRevision: number;
   #cutRevision: number;
-  #position = { revision: 0, sub: 0 };
+  #position: { readonly revision: number; readonly sub: number };
+  readonly #sum: RunningSum | undefined;
+  #cutSum: ChangeSum | undefined;
 
-  /** @param afterRevision everything up to it is archived already */
-  constructor(afterRevision: number, leaseTtlSeconds: (id: bigint) => number | undefined) {
-    this.#cutRevision = afterRevision;
-    this.#readyRevision = afterRevision;
+  /** @param after everything up to it is archived already */
+  constructor(
+    after: { readonly revision: number; readonly sum: ChangeSum | undefined },
+    leaseTtlSeconds: (id: bigint) => number | undefined,
+  ) {
+    this.#cutRevision = after.revision;
+    this.#readyRevision = after.revision;
+    this.#position = { revision: after.revision, sub: 0 };
+    this.#sum = after.sum === undefined ? undefined : new RunningSum(after.sum);
+    this.#cutSum = after.sum;
     this.#leaseTtlSeconds = leaseTtlSeconds;
   }
 
@@ -52,13 +63,20 @@ export class ChangeBuffer {
     return this.#readyBytes;
   }
 
+  /** The last revision that was added. */
+  get position(): SumPoint | undefined {
+    return this.#sum && { revision: this.#position.revision, sum: this.#sum.value };
+  }
+
   /** @param events whole revisions, in order */
   add(events: readonly Event[], atMs: number): void {
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
-      const change = this.#changeOf(kv, type === EventType.delete, atMs);
-      const key = toByteString(kv.key);
-      if (isQuietKey(key) && change.revision > this.#readyRevision) {
+      const [key, row] = [toByteString(kv.key), KeyValue.encode(kv)];
+      const change = this.#changeOf(kv, row, type === EventType.delete, atMs);
+      const isQuiet = isQuietKey(key);
+      if (!isQuiet) this.#sum?.toggle(row);
+      if (isQuiet && change.revision > this.#readyRevision) {
         this.#quietBytes += sizeOf(change.records) - sizeOf(this.#quiet.get(key)?.records ?? []);
         this.#quiet.delete(key);
         this.#quiet.set(key, change);
@@ -84,6 +102,7 @@ export class ChangeBuffer {
     this.#ready = [];
     this.#readyBytes = 0;
     this.#cutRevision = this.#readyRevision;
+    this.#cutSum = this.#sum?.value;
     return batch;
   }
 
@@ -97,7 +116,9 @@ export class ChangeBuffer {
   #batchOf(records: readonly SegmentRecord[], lastRevision: number): ChangeBatch | undefined {
     const atMs = records.at(-1)?.atMs;
     if (atMs === undefined) return undefined;
-    return { firstRevision: this.#cutRevision + 1, lastRevision, atMs, records, sizeBytes: sizeOf(records) };
+    const [before, after] = [this.#cutSum, this.#sum?.value];
+    const sums = before === undefined || after === undefined ? undefined : { before, after };
+    return { firstRevision: this.#cutRevision + 1, lastRevision, atMs, records, sizeBytes: sizeOf(records), sums };
   }
 
   #append({ revision, records }: Change): void {
@@ -106,11 +127,11 @@ export class ChangeBuffer {
     this.#readyRevision = revision;
   }
 
-  #changeOf(kv: KeyValue, isDeletion: boolean, atMs: number): Change {
+  #changeOf(kv: KeyValue, row: Uint8Array, isDeletion: boolean, atMs: number): Change {
     const revision = kv.modRevision;
     const sub = revision === this.#position.revision ? this.#position.sub + 1 : 0;
     this.#position = { revision, sub };
-    const record = { kind: isDeletion ? recordKinds.delete : recordKinds.put, atMs, sub, payload: KeyValue.encode(kv) };
+    const record = { kind: isDeletion ? recordKinds.delete : recordKinds.put, atMs, sub, payload: row };
     if (kv.lease === 0n) return { revision, records: [record] };
     const payload = PersistedLease.encode({
       id: kv.lease,
@@ -122,9 +143,11 @@ export class ChangeBuffer {
 
 /** @param batches consecutive */
 export function mergeBatches([first, ...others]: readonly [ChangeBatch, ...ChangeBatch[]]): ChangeBatch {
-  const { lastRevision, atMs } = others.at(-1) ?? first;
+  const last = others.at(-1) ?? first;
+  const { lastRevision, atMs } = last;
+  const sums = first.sums && last.sums && { before: first.sums.before, after: last.sums.after };
   const records = [first, ...others].flatMap((batch) => batch.records);
-  return { firstRevision: first.firstRevision, lastRevision, atMs, records, sizeBytes: sizeOf(records) };
+  return { firstRevision: first.firstRevision, lastRevision, atMs, records, sizeBytes: sizeOf(records), sums };
 }
 
 function sizeOf(records: readonly SegmentRecord[]): number {

@@ -4,11 +4,13 @@
 //   record = kind u8 | time f64 (Unix ms) | sub-revision u32 | length u32 | mvccpb.KeyValue, or leasepb.Lease
 //
 // Integers are big-endian. Records are in revision order; a deletion has only its key and its revision.
+// Version 2 adds the sums before and after its changes to the header, and has their digests in its name.
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, zstdCompress, zstdDecompress } from "node:zlib";
 import { equalBytes, utf8 } from "@triarch/base";
 import type { SavedSegment } from "../catalog/names.ts";
+import { digestOf, isChangeSum, type ChangeSum } from "./change-sum.ts";
 
 export const recordKinds = { put: 1, delete: 2, lease: 3 } as const;
 
@@ -19,7 +21,18 @@ export interface SegmentRecord {
   readonly payload: Uint8Array;
 }
 
-type SegmentIdentity = Pick<SavedSegment, "series" | "firstRevision" | "lastRevision">;
+type SegmentIdentity = Pick<SavedSegment, "series" | "firstRevision" | "lastRevision" | "previous" | "digest">;
+
+interface Sums {
+  readonly before: ChangeSum;
+  readonly after: ChangeSum;
+}
+
+export interface SegmentContent {
+  readonly records: SegmentRecord[];
+  /** Undefined in version 1. */
+  readonly sums: Sums | undefined;
+}
 
 export class SegmentError extends Error {
   override readonly name = "SegmentError";
@@ -32,17 +45,17 @@ export class SegmentError extends Error {
 }
 
 const magic = utf8("triarch-changes\n");
-const formatVersion = 1;
 const checksumBytes = 32;
 export const recordHeaderBytes = 17;
 /** A writer cuts far smaller ones; only one huge revision can make a segment large. */
 export const segmentBytesMax = 1024 * 1024 * 1024;
 
 export async function encodeSegment(
-  { series, firstRevision, lastRevision }: SegmentIdentity,
+  { series, firstRevision, lastRevision, sums }: SegmentIdentity & { readonly sums?: Sums | undefined },
   records: readonly SegmentRecord[],
 ): Promise<Uint8Array> {
-  const header = utf8(JSON.stringify({ formatVersion, series, firstRevision, lastRevision }));
+  const formatVersion = sums === undefined ? 1 : 2;
+  const header = utf8(JSON.stringify({ formatVersion, series, firstRevision, lastRevision, sums }));
   let offset = magic.length + 4 + header.length;
   const recordBytes = records.reduce((sum, { payload }) => sum + recordHeaderBytes + payload.length, 0);
   const content = Buffer.allocUnsafeSlow(offset + recordBytes + checksumBytes);
@@ -63,7 +76,7 @@ export async function encodeSegment(
 }
 
 /** Verifies that the content is intact and is what its name says. Payloads are views. @throws SegmentError */
-export async function decodeSegment(compressed: Uint8Array, expected: SegmentIdentity): Promise<SegmentRecord[]> {
+export async function decodeSegment(compressed: Uint8Array, expected: SegmentIdentity): Promise<SegmentContent> {
   const options = { maxOutputLength: segmentBytesMax, chunkSize: chunkSizeFor(8 * compressed.length) };
   const content = await promisify(zstdDecompress)(compressed, options).catch((cause: unknown) => {
     throw new SegmentError("damaged", "it cannot be decompressed", { cause });
@@ -73,7 +86,7 @@ export async function decodeSegment(compressed: Uint8Array, expected: SegmentIde
     throw new SegmentError("damaged", "its checksum does not match");
   if (!equalBytes(content.subarray(0, magic.length), magic)) throw new SegmentError("foreign", "it is not a segment");
   let offset = magic.length + 4 + content.readUInt32BE(magic.length);
-  verifyHeader(content.toString("utf8", magic.length + 4, Math.min(offset, end)), expected);
+  const sums = verifyHeader(content.toString("utf8", magic.length + 4, Math.min(offset, end)), expected);
   const records: SegmentRecord[] = [];
   while (offset < end) {
     const start = offset + recordHeaderBytes;
@@ -83,23 +96,30 @@ export async function decodeSegment(compressed: Uint8Array, expected: SegmentIde
     records.push({ kind: content.readUInt8(offset), atMs, sub, payload: content.subarray(start, next) });
     offset = next;
   }
-  return records;
+  return { records, sums };
 }
 
-function verifyHeader(text: string, expected: SegmentIdentity): void {
-  let header: Partial<SegmentIdentity> & { readonly formatVersion?: number };
+function verifyHeader(text: string, expected: SegmentIdentity): Sums | undefined {
+  let header: Partial<SegmentIdentity> & { readonly formatVersion?: number; readonly sums?: Partial<Sums> | null };
   try {
     header = Object(JSON.parse(text)) as typeof header;
   } catch (cause) {
     throw new SegmentError("damaged", "its header is not JSON", { cause });
   }
-  if (header.formatVersion !== formatVersion)
+  if (header.formatVersion !== 1 && header.formatVersion !== 2)
     throw new SegmentError("unknownFormat", "a later version of triarch wrote it");
   const { series, firstRevision, lastRevision } = header;
   if (series === expected.series && firstRevision === expected.firstRevision && lastRevision === expected.lastRevision)
-    return;
+    return verifiedSums(header.sums ?? {}, expected);
   const found = `revisions ${Number(firstRevision)} to ${Number(lastRevision)} of series ${JSON.stringify(series)}`;
   throw new SegmentError("foreign", `it holds ${found}, not what its name says`);
+}
+
+function verifiedSums({ before, after }: Partial<Sums>, { previous, digest }: SegmentIdentity): Sums | undefined {
+  const sums = isChangeSum(before) && isChangeSum(after) ? { before, after } : undefined;
+  if (digest === undefined) return sums;
+  if (sums !== undefined && digestOf(sums.before) === previous && digestOf(sums.after) === digest) return sums;
+  throw new SegmentError("foreign", "it holds the changes of another history, not what its name says");
 }
 
 function checksumOf(content: Uint8Array): Uint8Array {

@@ -8,6 +8,9 @@ export const lastSnapshotKey = `${backupKeyPrefix}last`;
 
 export const backupKeys = {
   history: `${backupKeyPrefix}history`,
+  anchor: `${backupKeyPrefix}anchor`,
+  /** An `ArchivedState`: the bucket's tip when uploads last began to fail, for a leader that takes over meanwhile. */
+  uploaded: `${backupKeyPrefix}uploaded`,
   proposal: `${backupKeyPrefix}proposal`,
   bucket: `${backupKeyPrefix}bucket`,
   gap: `${backupKeyPrefix}gap`,
@@ -44,6 +47,33 @@ export interface LastSnapshot {
 export interface HistoryRecord {
   readonly storeId: string;
   readonly id: string;
+  /** The cluster id of a store without a supervisor. Absent before 0.5.0. */
+  readonly cluster?: string | undefined;
+  /** Absent for the first history of a store. */
+  readonly origin?: HistoryOrigin | undefined;
+}
+
+/** Why a store replaced its history. */
+export interface HistoryOrigin {
+  readonly parent: string;
+  /** "diverged": a destination had changes that the store lacks. "unproven": it may have had. */
+  readonly cause: "diverged" | "unproven" | "upgrade";
+  readonly detail?: string | undefined;
+  readonly atMs: number;
+}
+
+/** The sum of a history's changes up to a revision. */
+export interface AnchorRecord {
+  readonly history: string;
+  readonly sum: string;
+  /** Absent in the first, which holds for its own revision. */
+  readonly revision?: number;
+}
+
+/** A state as a file's name identifies it. */
+export interface ArchivedState {
+  readonly revision: number;
+  readonly digest: string | undefined;
 }
 
 /** A policy that takes effect only after every voter has checked it. */
@@ -82,6 +112,10 @@ export interface DestinationRecord {
   readonly failingSinceMs?: number | undefined;
   /** The bucket denies the deletion of expired backups, which is no failure. */
   readonly deniesDeletion?: true | undefined;
+  /** The other histories of this cluster that have written here in the last minute. */
+  readonly runningHistories?: readonly string[] | undefined;
+  /** The other histories here that overlap with this one, so that a restore needs `--history`. */
+  readonly otherHistories?: readonly string[] | undefined;
 }
 
 /** Where a member's directory was when the operator named it, or else when it was first used. */

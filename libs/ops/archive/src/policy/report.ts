@@ -9,6 +9,7 @@ import {
   type DestinationRecord,
   type DrillRecord,
   type GapRecord,
+  type HistoryRecord,
   type LastSnapshot,
   type LeaderRecord,
   type Proposal,
@@ -33,6 +34,7 @@ export interface BackupRecords {
   readonly drill: DrillRecord | undefined;
   readonly leader?: LeaderRecord | undefined;
   readonly isRetentionHeld?: boolean;
+  readonly history?: HistoryRecord | undefined;
 }
 
 /** @param rows every key with the prefix `backupKeyPrefix`. @throws RangeError | SyntaxError for an invalid policy */
@@ -41,6 +43,7 @@ export function backupRecordsOf(rows: readonly StoredRow[]): BackupRecords {
   const read = <Record extends object>(key: string): Record | undefined => decodeRecord<Record>(byKey.get(key)?.value);
   const stored = byKey.get(snapshotScheduleKey);
   const last = read<LastSnapshot>(lastSnapshotKey);
+  const history = read<HistoryRecord>(backupKeys.history);
   const directoryKeys = [...byKey.keys()].filter((key) => key.startsWith(backupKeys.directory("")));
   return {
     policyRevision: stored?.modRevision ?? 0,
@@ -49,7 +52,14 @@ export function backupRecordsOf(rows: readonly StoredRow[]): BackupRecords {
     last,
     destinations: [backupKeys.bucket, ...directoryKeys]
       .flatMap((key) => read<DestinationRecord>(key) ?? [])
-      .filter(({ series }) => series === last?.series),
+      .filter(({ series }) => series === last?.series)
+      // The files of a former history no longer restore this store.
+      .map((record) =>
+        history === undefined || record.series.includes(`-${history.id}-`)
+          ? record
+          : { ...record, restorableFromMs: undefined },
+      ),
+    history,
     gap: read(backupKeys.gap),
     drill: read(backupKeys.drill),
     leader: read(backupKeys.leader),

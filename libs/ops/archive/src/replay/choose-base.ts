@@ -1,6 +1,7 @@
 // Which snapshot a restore to a point starts from. Pure.
 import { Catalog, type Snapshot } from "../catalog/catalog.ts";
 import { clusterOfSeries } from "../catalog/names.ts";
+import { catalogOfHistory, chooseHistory } from "./choose-history.ts";
 import { ArchiveError } from "./errors.ts";
 
 export type RestoreTarget =
@@ -18,7 +19,7 @@ export function catalogOfCluster(catalog: Catalog, cluster: string | undefined, 
   if (cluster === undefined && clusters.length > 1)
     throw new ArchiveError("severalClusters", `${location} holds backups of the clusters ${clusters.join(", ")}`);
   const chosen = cluster ?? clusters[0] ?? "";
-  const own = new Catalog(catalog.files().filter((file) => clusterOf(file) === chosen));
+  const own = new Catalog(catalog.allFiles().filter((file) => clusterOf(file) === chosen));
   if (own.snapshots().length > 0) return own;
   throw new ArchiveError("noBackups", `${location} holds no scheduled snapshot${chosen && ` of cluster ${chosen}`}`);
 }
@@ -26,9 +27,13 @@ export function catalogOfCluster(catalog: Catalog, cluster: string | undefined, 
 /**
  * The nearest snapshot before the target, followed by the older ones from which changes lead up to it. All are of one
  * series, so the histories from before and after a restore never mix.
- * @throws ArchiveError "tooEarly"
+ * @param ofCluster the files of one cluster
+ * @param history the operator's choice, if any
+ * @throws ArchiveError "tooEarly" | "severalHistories" | "unknownHistory"
  */
-export function basesFor(catalog: Catalog, target: RestoreTarget): [Snapshot, ...Snapshot[]] {
+export function basesFor(ofCluster: Catalog, target: RestoreTarget, history?: string): [Snapshot, ...Snapshot[]] {
+  const choice = chooseHistory(ofCluster, target, history);
+  const catalog = choice === undefined ? ofCluster : catalogOfHistory(ofCluster, choice.history);
   const all = catalog.snapshots();
   const candidates =
     target.kind === "time"

@@ -2,8 +2,10 @@
 import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import type { Catalog, RecoveryFile, Segment } from "../catalog/catalog.ts";
+import type { History } from "../catalog/histories.ts";
+import { serversInNotice } from "../format/notice.ts";
 import { decodeRecoveryFile, type RecoveryContent } from "../format/recovery-file.ts";
-import { decodeSegment, type SegmentRecord } from "../format/segment.ts";
+import { decodeSegment, type SegmentContent, type SegmentRecord } from "../format/segment.ts";
 import type { ArchiveFolder } from "../storage/archive-folder.ts";
 import { ArchiveError } from "./errors.ts";
 
@@ -26,11 +28,21 @@ export class ArchiveReader {
   }
 
   async segment(segment: Segment): Promise<SegmentRecord[]> {
+    return (await this.segmentContent(segment)).records;
+  }
+
+  async segmentContent(segment: Segment): Promise<SegmentContent> {
     return decodeSegment(await this.#read(segment.name, segment.cipher), segment);
   }
 
   async recoveryFile({ name, cipher }: RecoveryFile): Promise<RecoveryContent> {
     return decodeRecoveryFile(name, await this.#read(name, cipher));
+  }
+
+  /** The servers that wrote a history; none if that cannot be read. */
+  async serversOf({ noticeFile }: History): Promise<string[]> {
+    if (noticeFile === undefined) return [];
+    return this.#read(noticeFile, undefined).then(serversInNotice, () => []);
   }
 
   async #read(name: string, cipher: Cipher | undefined): Promise<Uint8Array> {

@@ -1,10 +1,12 @@
 // Reads the changes that follow a snapshot, in order, each once, and up to a target.
-import { toByteString, type ByteString } from "@triarch/base";
+import { assertDefined, toByteString, type ByteString } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { chainAfter, tipOf, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
-import { recordKinds, SegmentError, type SegmentRecord } from "../format/segment.ts";
+import { tipOf, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
+import { recordKinds, SegmentError, type SegmentContent } from "../format/segment.ts";
 import type { RestoreTarget } from "./choose-base.ts";
+import { chooseChain } from "./choose-chain.ts";
+import { Continuity, type DecodedRecord } from "./continuity.ts";
 import { ArchiveError } from "./errors.ts";
 import { ArchiveReader, type ChangeSource } from "./file-reader.ts";
 
@@ -49,7 +51,7 @@ export async function readChanges(
   const series = base.series ?? "none";
   for (let failures = 0; !progress.isDone; failures++) {
     const usable = source.catalog.segments(series).filter(({ name }) => !unusable.has(name));
-    const failed = await readChain(reader, chainAfter(usable, progress.revision), progress, take);
+    const failed = await readChain(reader, chooseChain(usable, progress.revision), progress, take);
     if (failed === undefined) break;
     source.signal?.throwIfAborted();
     if (failed.error instanceof ArchiveError) throw failed.error;
@@ -66,19 +68,21 @@ async function readChain(
   progress: Progress,
   take: (changes: readonly ArchivedChange[]) => Promise<void> | void,
 ): Promise<{ readonly segment: Segment; readonly error: unknown } | undefined> {
-  const ahead: Promise<SegmentRecord[] | { readonly error: unknown }>[] = [];
+  const ahead: Promise<SegmentContent | { readonly error: unknown }>[] = [];
   let aheadBytes = 0;
   for (const [index, segment] of chain.entries()) {
     while (ahead.length === 0 || (ahead.length < prefetchCountMax && aheadBytes < prefetchBytesMax)) {
       const next = chain[index + ahead.length];
       if (next === undefined) break;
-      ahead.push(reader.segment(next).catch((error: unknown) => ({ error })));
+      ahead.push(reader.segmentContent(next).catch((error: unknown) => ({ error })));
       aheadBytes += next.sizeBytes;
     }
-    const records = (await ahead.shift()) ?? [];
+    const content = assertDefined(await ahead.shift(), "the segment has been requested");
     aheadBytes -= segment.sizeBytes;
-    if ("error" in records) return { segment, error: records.error };
-    await take(progress.advance(segment, records));
+    if ("error" in content) return { segment, error: content.error };
+    const changes = progress.advance(segment, content);
+    if (changes === undefined) return { segment, error: new SegmentError("foreign", "it continues another history") };
+    await take(changes);
     if (progress.isDone) break;
   }
   return undefined;
@@ -114,10 +118,12 @@ class Progress {
   point: ReachedPoint;
   isDone: boolean;
   readonly #target: RestoreTarget;
+  readonly #continuity: Continuity;
 
-  constructor({ revision, atMs }: Snapshot, target: RestoreTarget) {
+  constructor({ revision, atMs, digest }: Snapshot, target: RestoreTarget) {
     this.point = { revision, atMs, nextAtMs: undefined, changes: 0 };
     this.#target = target;
+    this.#continuity = new Continuity(digest);
     this.isDone = target.kind === "revision" && target.revision === revision;
   }
 
@@ -125,34 +131,25 @@ class Progress {
     return this.point.revision;
   }
 
-  advance({ lastRevision }: Segment, records: readonly SegmentRecord[]): ArchivedChange[] {
+  /** @returns undefined if the segment does not continue the point that has been reached */
+  advance({ lastRevision }: Segment, content: SegmentContent): ArchivedChange[] | undefined {
     const target = this.#target;
+    const records = decodeRecords(content);
+    if (!this.#continuity.accepts(content, records, this.revision)) return undefined;
     const changes: ArchivedChange[] = [];
-    let lease: Uint8Array | undefined;
     let next: ArchivedChange | undefined;
-    for (const { kind, atMs, sub, payload: row } of records) {
-      if (kind === recordKinds.lease) {
-        lease = row;
-        continue;
-      }
-      const { key, modRevision: revision } = KeyValue.decode(row);
-      const change = {
-        key: toByteString(key),
-        revision,
-        sub,
-        atMs,
-        isDeletion: kind === recordKinds.delete,
-        row,
-        lease,
-      };
-      lease = undefined;
+    for (const record of records) {
+      const { kv, sub, atMs, isDeletion, row, lease } = record;
+      const revision = kv.modRevision;
       if (revision <= this.revision) continue;
+      const change = { key: toByteString(kv.key), revision, sub, atMs, isDeletion, row, lease };
       const isBeyond =
         target.kind === "time" ? atMs > target.atMs : target.kind === "revision" && revision > target.revision;
       if (isBeyond) {
         next = change;
         break;
       }
+      if (content.sums === undefined) this.#continuity.verifyVersion(record);
       changes.push(change);
     }
     const last = changes.at(-1) ?? this.point;
@@ -161,4 +158,14 @@ class Progress {
     this.isDone = next !== undefined || (target.kind === "revision" && revision === target.revision);
     return changes;
   }
+}
+
+/** A lease's record belongs to the change after it. */
+function decodeRecords({ records }: SegmentContent): (DecodedRecord & Pick<ArchivedChange, "sub" | "lease">)[] {
+  return records.flatMap(({ kind, atMs, sub, payload: row }, index) => {
+    if (kind === recordKinds.lease) return [];
+    const before = records[index - 1];
+    const lease = before?.kind === recordKinds.lease ? before.payload : undefined;
+    return { kv: KeyValue.decode(row), row, isDeletion: kind === recordKinds.delete, atMs, sub, lease };
+  });
 }

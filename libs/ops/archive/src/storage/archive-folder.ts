@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
+import { historiesFolder } from "../catalog/history-names.ts";
 import { changesFolder, parseSnapshotName, recoveryFolder, type SavedSnapshot } from "../catalog/names.ts";
 import { segmentBytesMax } from "../format/segment.ts";
 
@@ -10,12 +11,12 @@ export interface ArchiveFolder extends Disposable {
   /** A path or an s3:// URL. */
   locationOf(name: string): string;
   list(): Promise<StoredFile[]>;
-  /** Also reads a recovery file. */
+  /** Also reads a recovery file or a notice. */
   readSegment(name: string): Promise<Uint8Array>;
 }
 
 const statsAtOnce = 64;
-const folders = ["", changesFolder, recoveryFolder];
+const folders = ["", changesFolder, recoveryFolder, historiesFolder];
 
 export function directoryArchive(directory: string, { platform = systemPlatform }: OnPlatform = {}): ArchiveFolder {
   return {
@@ -41,8 +42,8 @@ export async function bucketArchive(
   };
 }
 
-export async function listBucket(folder: S3Folder): Promise<StoredFile[]> {
-  const listings = await Promise.all(folders.map((name) => folder.list({ startingWith: `${name}triarch-` })));
+export async function listBucket(folder: S3Folder, names: readonly string[] = folders): Promise<StoredFile[]> {
+  const listings = await Promise.all(names.map((name) => folder.list({ startingWith: `${name}triarch-` })));
   return listings.flat();
 }
 

@@ -3,12 +3,28 @@ import { dirname, join } from "node:path";
 import { BackupError, syncPath } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import { Catalog, type StoredFile } from "../catalog/catalog.ts";
+import { historiesFolder } from "../catalog/history-names.ts";
 import { changesFolder, parseSegmentName, recoveryFolder } from "../catalog/names.ts";
 import { ignoreMissing, listDirectory, namesIn } from "./archive-folder.ts";
 
 /** The directory is often on the store's disk, which backups must never fill. */
 const freeBytesMin = 256 * 1024 * 1024;
 const checkpointPrefix = ".quiet-";
+/** Longer than any snapshot may take. */
+const temporaryMsMax = 2 * 3_600_000;
+
+export interface Listing {
+  /** The files that have disappeared or been truncated. */
+  readonly lost: readonly StoredFile[];
+  /** Those that something else has written. */
+  readonly appeared: readonly StoredFile[];
+}
+
+export interface Writer {
+  readonly member: string;
+  /** A clone has the same member names, so temporary files also carry this. */
+  readonly history?: string | undefined;
+}
 
 export class BackupDirectory {
   readonly #platform: Platform;
@@ -16,14 +32,16 @@ export class BackupDirectory {
   /** As last listed, with this member's changes since. */
   readonly catalog = new Catalog();
   readonly #member: string;
+  readonly #history: string | undefined;
   readonly #guard: () => Promise<void>;
   #checkpoint: string | undefined;
 
   /** @param guard throws unless the directory exists and may be used */
-  constructor(platform: Platform, path: string, member: string, guard: () => Promise<void>) {
+  constructor(platform: Platform, path: string, { member, history }: Writer, guard: () => Promise<void>) {
     this.#platform = platform;
     this.path = path;
     this.#member = member;
+    this.#history = history;
     this.#guard = guard;
   }
 
@@ -38,17 +56,28 @@ export class BackupDirectory {
 
   /** A hidden name that no other member uses. */
   temporaryPath(purpose: string): string {
-    return join(this.path, `.triarch-${this.#member}.${purpose}`);
+    return join(this.path, [`.triarch-${this.#member}`, this.#history ?? [], purpose].flat().join("."));
   }
 
-  /** @returns the files that have disappeared or been truncated */
-  async reload(): Promise<StoredFile[]> {
+  /** A temporary file is replaced by the next one of its name, which never comes once the history has changed. */
+  async removeLeftovers(nowMs: number): Promise<void> {
+    for (const entry of await namesIn(this.#platform, this.path)) {
+      if (!entry.startsWith(`.triarch-${this.#member}.`)) continue;
+      const path = join(this.path, entry);
+      const found = await this.#platform.files.stat(path).catch(ignoreMissing);
+      if (found !== undefined && nowMs - found.mtimeMs > temporaryMsMax)
+        await this.#platform.files.rm(path, { recursive: true, force: true });
+    }
+  }
+
+  async reload(): Promise<Listing> {
     await this.#guard();
-    const known = this.catalog.files();
+    const known = this.catalog.allFiles();
     const listed = await listDirectory(this.path, { platform: this.#platform });
     // A disk that was unmounted during the listing has lost nothing.
     await this.#guard();
-    return this.catalog.reconcile(known, listed);
+    const appeared = this.catalog.newIn(known, listed);
+    return { lost: this.catalog.reconcile(known, listed), appeared };
   }
 
   /** Leaves a marker by which the other members recognise that they share this directory. */
@@ -68,12 +97,12 @@ export class BackupDirectory {
   }
 
   /** It is small and may carry a revocation, so it is written however little space is left. */
-  async writeRecoveryFile(name: string, content: Uint8Array): Promise<void> {
-    await this.prepare(recoveryFolder);
-    const temporary = this.temporaryPath("keys");
-    await this.#platform.files.writeFile(temporary, content, { mode: 0o600, flush: true });
-    await this.#publish(temporary, { name, sizeBytes: content.length });
-    await syncPath(join(this.path, recoveryFolder), { platform: this.#platform });
+  writeRecoveryFile(name: string, content: Uint8Array): Promise<void> {
+    return this.#writeSmallFile({ folder: recoveryFolder, purpose: "keys", name }, content);
+  }
+
+  writeHistoryFile(name: string, content: Uint8Array): Promise<void> {
+    return this.#writeSmallFile({ folder: historiesFolder, purpose: "history", name }, content);
   }
 
   async forgetIfMissing(name: string): Promise<void> {
@@ -114,6 +143,17 @@ export class BackupDirectory {
     for (const folder of new Set(paths.map(dirname))) await syncPath(folder, { platform: this.#platform });
     for (const name of names) this.catalog.remove(name);
     for (const path of paths) await this.#platform.files.rm(path, { force: true });
+  }
+
+  async #writeSmallFile(
+    { folder, purpose, name }: Readonly<Record<"folder" | "purpose" | "name", string>>,
+    content: Uint8Array,
+  ): Promise<void> {
+    await this.prepare(folder);
+    const temporary = this.temporaryPath(purpose);
+    await this.#platform.files.writeFile(temporary, content, { mode: 0o600, flush: true });
+    await this.#publish(temporary, { name, sizeBytes: content.length });
+    await syncPath(join(this.path, folder), { platform: this.#platform });
   }
 
   async #publish(temporary: string, file: StoredFile): Promise<void> {

@@ -17,7 +17,8 @@ import {
 } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
-import { clusterOfSeries, parseSnapshotName } from "../catalog/names.ts";
+import { clusterOfSeries, isSameHistory, parseSnapshotName } from "../catalog/names.ts";
+import { silenceMsMin } from "../catalog/retention.ts";
 import { ignoreMissing, listBucket } from "./archive-folder.ts";
 
 export interface PackRequest {
@@ -61,8 +62,13 @@ export class Transfers {
     return sizeBytes;
   }
 
-  list(location: S3Location): Promise<StoredFile[]> {
-    return this.#using(location, listBucket);
+  /** @param only one folder; default: all */
+  list(location: S3Location, only?: string): Promise<StoredFile[]> {
+    return this.#using(location, (folder) => listBucket(folder, only === undefined ? undefined : [only]));
+  }
+
+  async put(location: S3Location, name: string, content: Uint8Array): Promise<void> {
+    await this.#using(location, (folder) => folder.put(name, content));
   }
 
   /** @returns false if the file has been merged or deleted meanwhile */
@@ -74,10 +80,12 @@ export class Transfers {
 
   async uploadSnapshot(location: S3Location, name: string, file: string): Promise<void> {
     await this.#using(location, (folder) => folder.upload(name, file));
-    const { series = "", revision = 0 } = parseSnapshotName(name) ?? {};
+    const { series = "", revision = 0, atMs = 0 } = parseSnapshotName(name) ?? {};
     const isAbandoned = (other: string): boolean => {
       const parsed = parseSnapshotName(other);
-      return clusterOfSeries(parsed?.series ?? "") === clusterOfSeries(series) && (parsed?.revision ?? 0) <= revision;
+      if (parsed?.series === undefined || clusterOfSeries(parsed.series) !== clusterOfSeries(series)) return false;
+      // Another history's cluster may be running.
+      return isSameHistory(parsed.series, series) ? parsed.revision <= revision : atMs - parsed.atMs > silenceMsMin;
     };
     // Listing unfinished uploads is a permission of its own, which backups do not depend on.
     await this.#using(location, (folder) => folder.abortUploads(isAbandoned).catch(() => undefined));

@@ -18,6 +18,7 @@ export interface BackupSource {
     readonly dataDir: string;
     readonly kubeconfig?: string | undefined;
     readonly keyFile?: string;
+    readonly history?: string;
   };
 }
 
@@ -27,9 +28,12 @@ export async function findBackups(
   { backups, keyFile, ...s3 }: BackupOptions,
 ): Promise<BackupSource> {
   const cluster = await connection.administration();
-  const options = { ...s3, ...connection.target, ...(keyFile !== undefined && { keyFile }) };
-  if (backups !== undefined) return { location: backups, options };
-  const schedule = (await readBackupState(cluster).catch(() => undefined))?.schedule;
+  const given = { ...s3, ...connection.target, ...(keyFile !== undefined && { keyFile }) };
+  if (backups !== undefined) return { location: backups, options: given };
+  const { schedule, history, risks = [] } = (await readBackupState(cluster).catch(() => undefined)) ?? {};
+  // The console shows this cluster, so where histories overlap it reads this cluster's.
+  const needsChoice = risks.some(({ code }) => code === "severalHistories" || code === "historyDiverged");
+  const options = { ...given, ...(needsChoice && history !== undefined && { history }) };
   if (cluster.directory !== undefined) return { location: schedule?.directory ?? cluster.snapshotsDir, options };
   if (schedule?.s3 === undefined)
     throw new OperationError("unsupported", "the backups are files on the servers", {
@@ -45,7 +49,8 @@ export async function fixPoint(point: string, { location, options }: BackupSourc
   if (toTime !== undefined) return new Date(parseTime(toTime, systemNow()).atMs).toISOString();
   if (latest !== true) return point.trim();
   const listing = { ...options, kubeconfig: undefined, directory: location };
-  const [newest] = (await listSnapshots(listing, { note: () => undefined })).windows;
+  const { windows } = await listSnapshots(listing, { note: () => undefined });
+  const newest = windows.find(({ series }) => options.history === undefined || series?.includes(options.history));
   if (newest !== undefined) return String(newest.to.revision);
   throw new OperationError("notFound", `${location} has no backups`, { remedy: "see `triarch snapshot schedule`" });
 }

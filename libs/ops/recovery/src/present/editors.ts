@@ -33,7 +33,9 @@ export async function presentEditors(
   const isInPlace = spec !== undefined && spec.clusterId === clusterId;
   const revision =
     snapshot.point?.revision ?? (oldStore && (await snapshotStatus(snapshot.source, undefined)).revision);
-  const own = isInPlace && (oldStore?.revision ?? 0) >= (revision ?? 0) ? oldStore : undefined;
+  // The revisions of an abandoned history say nothing about the age of the store.
+  const isOwnOlder = archive?.isPresent !== false && (oldStore?.revision ?? 0) < (revision ?? 0);
+  const own = isInPlace && !isOwnOlder ? oldStore : undefined;
 
   const isArchiveNewer = (archive?.newestRevision ?? 0) > (own?.revision ?? 0);
   const encryptionOf = (opened: OpenSnapshot) =>

@@ -53,12 +53,12 @@ export async function readArchiveEnd(
   context: OpenContext,
 ): Promise<PresentState | undefined> {
   if (snapshot.archive === undefined) return undefined;
-  const { location, cluster, newestRevision } = snapshot.archive;
+  const { location, cluster, presentHistory, newestRevision, isPresent = true } = snapshot.archive;
   const { toTime: _time, note, ...access } = options;
   try {
-    const end = { ...access, cluster, latest: false, toRevision: newestRevision };
+    const end = { ...access, cluster, history: presentHistory, latest: false, toRevision: newestRevision };
     await using later =
-      snapshot.point?.revision === newestRevision
+      isPresent && snapshot.point?.revision === newestRevision
         ? undefined
         : await openSnapshot(location, end, context, { platform });
     const rows = new Map<string, LiveRow>();
@@ -74,7 +74,7 @@ export async function readArchiveEnd(
   }
 }
 
-/** Revisions never go back, also across restores. */
+/** For states of one line of histories. A restore raises the revision, so the highest is the newest. */
 export function newestOf<State extends { readonly revision: number }>(
   states: readonly (State | undefined)[],
 ): State | undefined {
