@@ -46,8 +46,10 @@ export function awaitClaim(site: Site): Promise<Claim> {
 }
 
 /** Brings the named files and key to the host, and nothing else. @returns the source and its flags */
-export async function fetchBackups(site: Site, host: Host, { location, server, key }: Claim): Promise<string[]> {
+export async function fetchBackups(site: Site, host: Host, claim: Claim): Promise<string[]> {
+  const { location, server, key, history } = claim;
   const flags = key === undefined ? [] : await keyFlags(site, host, key);
+  if (history !== undefined) flags.push(`--history=${history}`);
   if (server === undefined) return [location, ...site.world.bucket.flags, ...flags];
   if (server === host.name) return [location, ...flags];
   await host.machine.remove("fetched");

@@ -32,6 +32,8 @@ export interface Claim {
   /** Undefined for a bucket. */
   readonly server: string | undefined;
   readonly key: "recovery" | "schedule" | undefined;
+  /** The history that a restore must choose, if several overlap. */
+  readonly history: string | undefined;
 }
 
 export function claimIn(text: string): Claim | undefined {
@@ -39,7 +41,7 @@ export function claimIn(text: string): Claim | undefined {
   if (found === null) return undefined;
   const [, since = "", location = "", server, rest = ""] = found;
   const key = (["recovery", "schedule"] as const).find((name) => rest.includes(`with the ${name}`));
-  return { sinceMs: Date.parse(since), location, server, key };
+  return { sinceMs: Date.parse(since), location, server, key, history: /--history (\w+)/.exec(rest)?.[1] };
 }
 
 /** The arguments of each `triarch` command that a message prints. */

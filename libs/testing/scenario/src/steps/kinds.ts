@@ -9,6 +9,7 @@ import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { pools } from "./pools.ts";
 import { recoveryKeys } from "./recovery-keys.ts";
+import { rehearsal } from "./rehearsal.ts";
 import { restores } from "./restores.ts";
 import type { StepKind } from "./step-kind.ts";
 
@@ -25,6 +26,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
     ...membership,
     ...misuse,
     ...recoveryKeys,
+    ...rehearsal,
     ...restores,
   }),
 );

@@ -1,0 +1,55 @@
+// The runbook's rebuild at a second site, without `--copy`, while the original keeps running. It is then thrown away.
+import { awaitClaim, fetchBackups } from "../site/backups.ts";
+import type { Host } from "../site/host.ts";
+import { expect } from "../violation.ts";
+import { accident } from "./step-kind.ts";
+
+/** The manual's minute. */
+const noticeSeconds = 60;
+/** The second site has its own network, which these settings would leave. */
+const siteSettings = ["virtual-ip", "providers-dir", "node-failover"];
+
+export const rehearsal = {
+  rehearse: accident({
+    choices: { seconds: [5, 70], keep: [1, 24] },
+    uses: ["machines", "members", "backups", "objects"],
+    weight: 2,
+    async run({ seconds, keep }, { site, isAlone }) {
+      const claim = await awaitClaim(site);
+      if (claim.server !== undefined) return site.say("skipped: only a bucket is reached from a second site");
+      const second = await site.newHost("rehearsal", "server");
+      try {
+        const identity = [`--name=${second.name}`, `--advertise-address=${second.machine.address}`];
+        await second.triarch(
+          "snapshot",
+          "restore",
+          ...(await fetchBackups(site, second, claim)),
+          "--latest",
+          ...identity,
+        );
+        await dropSiteSettings(second);
+        await second.start("--runtime=hollow");
+        await second.triarch("snapshot", "schedule", `--keep=${keep}`, "--every=30s");
+        await site.time.sleep(seconds);
+        if (seconds < noticeSeconds || !isAlone) return;
+        for (const host of [site.server, second]) await site.time.within(0, "status is true", () => reportsOther(host));
+      } finally {
+        await second.machine.destroy();
+      }
+    },
+  }),
+};
+
+async function dropSiteSettings({ machine }: Host): Promise<void> {
+  const spec = JSON.parse(await machine.read("data/host.json")) as { readonly settings: object };
+  const settings = Object.entries(spec.settings).filter(([name]) => !siteSettings.includes(name));
+  await machine.write("data/host.json", JSON.stringify({ ...spec, settings: Object.fromEntries(settings) }));
+}
+
+async function reportsOther(host: Host): Promise<void> {
+  const { problemDetails } = await host.status();
+  expect(
+    problemDetails.some(({ code }) => code === "backupShared"),
+    `${host.name} does not report the other cluster in its bucket`,
+  );
+}
