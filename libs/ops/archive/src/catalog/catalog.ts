@@ -210,6 +210,11 @@ export function tipSegment(segments: readonly Segment[]): Segment | undefined {
   return last;
 }
 
+/** The file that the next segment of a series continues. */
+export function tipFile(catalog: Catalog, series: string): Snapshot | Segment | undefined {
+  return tipSegment(catalog.segments(series)) ?? catalog.snapshots(series)[0];
+}
+
 /** The state that a file ends with. */
 export function stateOf(file: Snapshot | Segment): ArchivedState {
   return { revision: "lastRevision" in file ? file.lastRevision : file.revision, digest: file.digest };

@@ -4,7 +4,7 @@
 // each sign of life from one with a notice, so that two running clusters find each other even if both are idle.
 import { isDeepStrictEqual } from "node:util";
 import { BackupError } from "@triarch/backup";
-import { Catalog, stateOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
+import { Catalog, stateOf, tipSegment, type Segment, type Snapshot, type StoredFile } from "../catalog/catalog.ts";
 import { competitorsOf, follows, historiesOf, linkTo, type History } from "../catalog/histories.ts";
 import { linkName, noticeName, type Activity } from "../catalog/history-names.ts";
 import { clusterOfSeries } from "../catalog/names.ts";
@@ -15,6 +15,7 @@ import {
   lastSnapshotKey,
   type ArchivedState,
   type DestinationRecord,
+  type GapRecord,
 } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";
 import type { HistoryEnd } from "./history-keeper.ts";
@@ -91,13 +92,31 @@ export class DestinationWatch {
     await this.#announce();
   }
 
+  /** For a tip that is not proven. @throws BackupError, since that ends a history with an anchor */
+  leave(tip: Snapshot | Segment): void {
+    const { lineage, records, clock } = this.#context;
+    const { location } = this.#destination;
+    // The change of version has lost nothing, so it is no gap.
+    if (lineage !== undefined && tip.digest === undefined)
+      this.end({ cause: "upgrade", detail: `an earlier version has written ${this.#locationOf(tip)}` });
+    const afterRevision = stateOf(tip).revision;
+    records.set(backupKeys.gap, {
+      location,
+      afterRevision,
+      fromMs: tip.atMs,
+      untilMs: clock.nowMs(),
+    } satisfies GapRecord);
+    if (lineage !== undefined)
+      this.end({ cause: "unproven", detail: `the store can no longer prove that it continues ${location}` });
+  }
+
   /** @throws BackupError always */
   end(end: HistoryEnd): never {
     this.#context.endHistory(end);
     throw new BackupError(`${end.detail}, so a new history begins`);
   }
 
-  async #check(lineage: Lineage, file: Parameters<typeof stateOf>[0]): Promise<Ancestry> {
+  async #check(lineage: Lineage, file: Snapshot | Segment): Promise<Ancestry> {
     const state = stateOf(file);
     const ancestry = await lineage.ancestryOf(state);
     if (ancestry === "diverged")

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { BackupError, type S3Location } from "@triarch/backup";
 import type { Timer } from "@triarch/base";
-import { Catalog, chainAfter, stateOf, tipOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
+import { Catalog, chainAfter, stateOf, tipFile, tipOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
 import { lostPeriod, neededAmongLost } from "../catalog/loss.ts";
 import { planSegmentUploads, planSnapshotUploads } from "../catalog/upload-plan.ts";
@@ -133,7 +133,7 @@ export class Uploader {
 
   /** Nothing is uploaded before the bucket's tip has proved to be an ancestor of the store. */
   async #open(): Promise<Catalog> {
-    const { transfers, series, continuous, records, clock } = this.#context;
+    const { transfers, series, continuous } = this.#context;
     const location = this.#location;
     const catalog = new Catalog(await transfers.call("list", location));
     const watch = new DestinationWatch(this.#context, {
@@ -150,12 +150,8 @@ export class Uploader {
       },
     });
     const ancestry = await watch.open();
-    const tip = tipOf(catalog.segments(series)) ?? catalog.snapshots(series)[0];
-    if (continuous.bucket && tip !== undefined && ancestry !== "ancestor") {
-      const gap = { location: location.url, afterRevision: tip.revision, fromMs: tip.atMs, untilMs: clock.nowMs() };
-      records.set(backupKeys.gap, gap satisfies GapRecord);
-      watch.end({ cause: "unproven", detail: `the store can no longer prove that it continues ${location.url}` });
-    }
+    const tip = tipFile(catalog, series);
+    if (continuous.bucket && tip !== undefined && ancestry !== "ancestor") watch.leave(tip);
     await watch.review();
     this.#watch = watch;
     return catalog;
