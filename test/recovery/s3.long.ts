@@ -72,9 +72,9 @@ t.test("S3", { skip: withoutSeaweed, timeout: 300_000 }, async (t) => {
   );
   t.equal(result, "saved and verified");
   t.match(
-    await names(),
-    ["other", ...old, own(7), /\.db\.gz\.sealed$/],
-    "retention spares what may be another cluster's",
+    (await names()).filter((name) => !name.startsWith("histories/")),
+    ["other", ...old, own(6), own(7), /\.db\.gz\.sealed$/],
+    "retention spares what may be another cluster's, and for a day an earlier history",
   );
   t.same(await folder.abortUploads(() => true), []);
   t.match(await snapshot("save", "s3://backups/manual.db"), "manual.db");

@@ -127,8 +127,40 @@ export const releasedFaults: readonly PlantedFault[] = [
 
 const revertGuard = "libs/store/raft-node/src/node/revert-guard.ts";
 
+/** The members archive as 0.4.0 did: without digests, links or notices. */
+const trustsTheTip = edit(
+  "archive/src/controller/backup-controller",
+  "hasAnchor(history) ? new Lineage(this.#options, history.id) : undefined",
+  "undefined",
+);
+
 /** Release 0.4.0 had these. */
 export const diskImageFaults: readonly PlantedFault[] = [
+  {
+    name: "the backups continue the abandoned future of a reverted store",
+    // A jump of the revision would also start a new chain, but only if an agent kept running.
+    edits: [
+      trustsTheTip,
+      edit("host/src/peers/peer-exchange", "historyMark: this.#historyMark", "historyMark: undefined"),
+    ],
+    rounds: 1,
+    scenario: /backups=(bucket|disk).*revert hosts=all images=together \S+ seconds=45/s,
+    finding: /promise 5 .*(a restore from|snapshot restore)/,
+  },
+  {
+    name: "a rehearsed rebuild takes over the latest point",
+    edits: [
+      trustsTheTip,
+      edit(
+        "archive/src/replay/choose-history",
+        "return headsOf(histories);",
+        "return histories.toSorted((left, right) => right.activity.revision - left.activity.revision).slice(0, 1);",
+      ),
+    ],
+    rounds: 1,
+    scenario: /backups=bucket.*rehearse seconds=5 /s,
+    finding: /promise 5 .*a restore from .* lacks/,
+  },
   {
     name: "a reverted server is not noticed",
     edits: [
