@@ -297,6 +297,40 @@ await t.test("a short toleration replaces no single writer without a proof", { t
   }),
 );
 
+await t.test("a single writer that also writes to a hostPath stays on its lost machine", { timeout: 120_000 }, (t) =>
+  withNodes(3, 10_000, async ({ client, time, until, silentNodes, deploy, nodesOf, conditionOf }) => {
+    await createClaim(client, { nfs: { server: "nfs.example.com", path: "/" } });
+    const volumes = [...claimed.volumes, { name: "h", hostPath: { path: "/data" } }];
+    await deploy("replicaSets", "writer", { volumes, tolerations: [{ ...unreachable, tolerationSeconds: 0 }] });
+    silentNodes.add("n1");
+    await until(() => conditionOf("n1")?.reason === "Fenced");
+    await time.sleep(10_000);
+    t.equal(nodesOf("writer"), "n1");
+  }),
+);
+
+await t.test("a single writer has no successor until its node confirms its end", { timeout: 120_000 }, (t) =>
+  withNodes(3, 10_000, async ({ client, informers, time, until, unreadyNodes, deploy, nodesOf, hasEvent }) => {
+    await createClaim(client, { nfs: { server: "nfs.example.com", path: "/" } });
+    const tolerations = [{ ...unreachable, key: "node.kubernetes.io/not-ready", tolerationSeconds: 0 }];
+    await deploy("replicaSets", "writer", { ...claimed, tolerations });
+    await deploy("replicaSets", "web", { tolerations });
+    const [writer] = informers
+      .get<Pod>(pods)
+      .lister.list()
+      .filter((pod) => nameOf(pod).startsWith("writer"));
+    const key = { namespace, name: nameOf(writer!) };
+    // As with a runtime that hangs, the pod stays while it is being deleted.
+    await client.patch(pods, key, { metadata: { annotations: { "sim/hold": "true" } } }, { type: "merge" });
+    unreadyNodes.add("n1");
+    await until(() => nodesOf("web") === "n2" && hasEvent("NotFenced"));
+    await time.sleep(10_000);
+    t.equal(nodesOf("writer"), "");
+    await client.patch(pods, key, { metadata: { annotations: null } }, { type: "merge" });
+    await until(() => nodesOf("writer") === "n2");
+  }),
+);
+
 await t.test("a verdict ends when the node returns without its guard", { timeout: 120_000 }, (t) =>
   withNodes(3, 10_000, async ({ until, silentNodes, unguarded, deploy, nodesOf, conditionOf }) => {
     silentNodes.add("n1");

@@ -2,6 +2,7 @@ import type { Node, Pod } from "@triarch/apimachinery";
 import { ApiError, resourceRefs } from "@triarch/client";
 import { objectKey, splitKey } from "@triarch/informer";
 import {
+  controllerOf,
   disruptionConditions,
   nodeReadiness,
   noExecuteTaints,
@@ -17,7 +18,9 @@ import {
   type ControllerContext,
 } from "../controller.ts";
 import { LostPods, unreachableKey } from "../failover/lost-pods.ts";
+import { awaitsPredecessor } from "../failover/successor-gate.ts";
 
+const notReadyKey = "node.kubernetes.io/not-ready";
 const reason = {
   reason: "DeletionByTaintManager",
   message: "Taint manager: deleting due to NoExecute taint",
@@ -32,13 +35,16 @@ export function taintEvictionController(context: ControllerContext): Controller 
   const waiting = new Map<string, { readonly uid: string; readonly sinceMs: number }>();
   const lostPods = context.options.nodeFailoverMs === undefined ? undefined : new LostPods(context);
 
-  /** Its controller would replace a terminating pod at once, so node failover deletes one that must not run twice. */
+  /**
+   * A pod that must not run twice leaves an unreachable node only through node failover. A node that is not ready may
+   * still be able to stop it, so it is evicted from there if its controller waits for that.
+   */
   function seenBy(pod: Pod, node: Node | undefined): Node | undefined {
-    if (node === undefined || nodeReadiness(node) !== "Unknown" || lostPods?.needsProof(pod) !== true) return node;
-    return {
-      ...node,
-      spec: { ...node.spec, taints: noExecuteTaints(node).filter(({ key }) => key !== unreachableKey) },
-    };
+    if (node === undefined || nodeReadiness(node) === "True" || lostPods?.needsProof(pod) !== true) return node;
+    const isAwaited = awaitsPredecessor(controllerOf(pod)?.kind ?? "");
+    if (isAwaited && nodeReadiness(node) === "False") return node;
+    const taints = noExecuteTaints(node).filter(({ key }) => key !== unreachableKey && key !== notReadyKey);
+    return { ...node, spec: { ...node.spec, taints } };
   }
 
   async function reconcile(key: string): Promise<number | void> {

@@ -3,6 +3,7 @@ import type { Node, PersistentVolume, Pod, Toleration } from "@triarch/apimachin
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import {
   claimKey,
+  exclusiveClaims,
   hasDefaultToleration,
   mobilityOf,
   type Mobility,
@@ -57,8 +58,14 @@ export class LostPods {
     return { replaced, fenced, local };
   }
 
+  /** Whether a controller could start a successor that must not run beside it, even if it is not meant to move. */
   needsProof(pod: Pod): boolean {
-    return this.#mobilityOf(pod) === "fenced";
+    if (controllerOf(pod) === undefined) return false;
+    return this.#mobilityOf(pod) === "fenced" || this.exclusiveClaims(pod).length > 0;
+  }
+
+  exclusiveClaims(pod: Pod): readonly string[] {
+    return exclusiveClaims(pod, (claim) => this.#volumesOf(claim)[0]);
   }
 
   /** A node that has returned starts no pod that `move` has marked. */

@@ -4,7 +4,9 @@ export { formatPermit, parsePermit, guardFolder, permission, permitFiles, type P
 export { formatPodChoices, parsePodChoices, type PodChoice, type PodChoices } from "./pod-choices.ts";
 export {
   claimKey,
+  claimsOf,
   disruptionReason,
+  exclusiveClaims,
   hasDefaultToleration,
   isTakenAway,
   mayBecomeFenced,

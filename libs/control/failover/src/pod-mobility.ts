@@ -1,4 +1,5 @@
 // What happens to a pod whose machine is lost. The kubelet and the controller must agree on it.
+// Whether a pod can run elsewhere (`mobilityOf`) is independent of whether it may run twice (`exclusiveClaims`).
 import { tolerates, type PersistentVolume, type Pod, type Taint, type Toleration } from "@triarch/apimachinery";
 
 export type Mobility =
@@ -25,13 +26,34 @@ export function mobilityOf(pod: Pod, volumeOf: (claim: string) => PersistentVolu
   const isForEver =
     tolerations.length > 0 && tolerations.every(({ tolerationSeconds }) => tolerationSeconds === undefined);
   if (isForEver || owner?.kind === "Node" || owner?.kind === "DaemonSet") return "tolerant";
-  const claims = (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
-  const volumes = claims.map((name) => volumeOf(claimKey({ namespace: metadata?.namespace, name })));
-  const hasHostPath = spec?.volumes?.some(({ hostPath }) => hostPath !== undefined) === true;
-  if (hasHostPath || volumes.some((volume) => volume !== undefined && isOnMachine(volume, spec?.nodeName ?? "")))
+  const volumes = claimsOf(pod).map((claim) => volumeOf(claim));
+  if (
+    writesToHostPath(pod) ||
+    volumes.some((volume) => volume !== undefined && isOnMachine(volume, spec?.nodeName ?? ""))
+  )
     return "local";
   if (owner === undefined) return "unowned";
   return owner.kind === "StatefulSet" || volumes.some(hasSingleWriter) ? "fenced" : "replaced";
+}
+
+/**
+ * The pod's claims that allow one writer, and that a pod on another node could mount.
+ * @param volumeOf as for `mobilityOf`
+ */
+export function exclusiveClaims(
+  pod: Pod,
+  volumeOf: (claim: string) => PersistentVolume | undefined,
+): readonly string[] {
+  return claimsOf(pod).filter((claim) => {
+    const volume = volumeOf(claim);
+    return hasSingleWriter(volume) && (volume === undefined || !isOnMachine(volume, pod.spec?.nodeName ?? ""));
+  });
+}
+
+/** The `claimKey` of each claim that the pod names. No other pod shares an ephemeral one. */
+export function claimsOf({ metadata, spec }: Pod): readonly string[] {
+  const names = (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+  return names.map((name) => claimKey({ namespace: metadata?.namespace, name }));
 }
 
 /** Whether an edit of its tolerations or volumes, or a new owner, could make a pod fenced without its node's knowledge. */
@@ -68,6 +90,16 @@ export function hasDefaultToleration(pod: Pod, template: readonly Toleration[] =
     Number(tolerationSeconds) === defaultTolerationSeconds;
   const tolerations = (pod.spec?.tolerations ?? []).filter((toleration) => tolerates([toleration], unreachable));
   return !tolerates(template, unreachable) && tolerations.every(isDefault);
+}
+
+/** A path that is only mounted read-only, such as the time zone's, holds none of the pod's data. */
+function writesToHostPath({ spec }: Pod): boolean {
+  const containers = [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])];
+  const mounts = containers.flatMap(({ volumeMounts = [] }) => volumeMounts);
+  return (spec?.volumes ?? []).some(({ name, hostPath }) => {
+    const own = mounts.filter((mount) => mount.name === name);
+    return hostPath !== undefined && (own.length === 0 || own.some(({ readOnly }) => readOnly !== true));
+  });
 }
 
 /** The CSI drivers of local disks tie a volume to its node by name. */

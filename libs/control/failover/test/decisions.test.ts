@@ -1,6 +1,7 @@
 import t from "tap";
 import type { Node, PersistentVolumeSpec, Pod, PodSpec } from "@triarch/apimachinery";
 import {
+  exclusiveClaims,
   formatPermit,
   guardRecordOf,
   hasDefaultToleration,
@@ -40,6 +41,24 @@ t.test("which pods move, and how", async (t) => {
   t.equal(withVolume({ accessModes: ["ReadWriteOnce"], hostPath: { path: "/d" } }), "local");
   t.equal(withVolume({ accessModes: ["ReadWriteMany"] }), "replaced");
   t.equal(withVolume({ accessModes: ["ReadOnlyMany"] }), "replaced");
+});
+
+t.test("a hostPath decides whether a pod can move, and not whether it may run twice", async (t) => {
+  const volumes = [
+    { name: "v", persistentVolumeClaim: { claimName: "c" } },
+    { name: "h", hostPath: { path: "/usr/share/zoneinfo" } },
+  ];
+  const mounting = (readOnly: boolean) =>
+    podOf("ReplicaSet", {
+      volumes,
+      containers: [{ name: "c", volumeMounts: [{ name: "h", mountPath: "/h", readOnly }] }],
+    });
+  const volume = (spec: PersistentVolumeSpec) => () => ({ spec });
+  const single = volume({ accessModes: ["ReadWriteOnce"] });
+  t.same([mobilityOf(mounting(true), single), mobilityOf(mounting(false), single)], ["fenced", "local"]);
+  t.same(exclusiveClaims(mounting(false), single), ["a/c"]);
+  t.same(exclusiveClaims(mounting(false), volume({ accessModes: ["ReadWriteMany"] })), []);
+  t.same(exclusiveClaims(mounting(false), volume({ accessModes: ["ReadWriteOnce"], local: { path: "/d" } })), []);
 });
 
 t.test("a toleration is the user's if it differs from the default, or is in the template", async (t) => {
