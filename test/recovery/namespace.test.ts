@@ -113,17 +113,21 @@ t.test("a replaced password is reported, and neither printed nor overwritten", a
   t.equal(await shop("get secret password -o jsonpath={.data.password}"), btoa("generated"));
 });
 
-t.test("a StatefulSet waits for its claims, and a claim whose data is gone is reported as empty", async (t) => {
+t.test("a StatefulSet waits for its claims, and a claim whose data is gone waits for the operator", async (t) => {
   await rm(dirname(files[0]!), { recursive: true });
   await shop("delete namespace shop");
   await shop("create namespace shop");
   await shop("create quota few --hard persistentvolumeclaims=1");
   await shop("wait quota/few --for jsonpath={.status.used.persistentvolumeclaims}=0");
   const first = await restore();
-  t.match(first.stdout, "data-db-0 created; gets a new, empty volume");
+  t.match(first.stdout, "data-db-0 created; FAILED: its pods wait, because node w1 does not have the data");
   t.match(first.stdout, "statefulsets.apps/db FAILED: held back until persistentvolumeclaims/data-db-1 exists");
   await shop("delete quota few");
-  t.match(await restore(), { exitCode: 1, stdout: /data-db-0 FAILED: .* lacks the data of volume/ });
+  t.match(await restore(), { exitCode: 1, stdout: /data-db-0 exists; FAILED: .* accept-empty shop.data-db-0/ });
+  t.notOk(existsSync(dirname(await fileOf("data-db-0"))));
+  t.match(await cluster.triarch(["volume", "accept-empty", "shop/data-db-0"]), { exitCode: 0 });
+  t.match((await restore()).stdout, /data-db-0 exists$/m);
+  t.ok(existsSync(dirname(await fileOf("data-db-0"))));
   t.notOk(existsSync(await fileOf("data-db-0")));
   t.equal(await readFile(await fileOf("data-db-1"), "utf8"), "data-db-1");
 });

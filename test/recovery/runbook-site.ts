@@ -80,7 +80,7 @@ export class Site {
 
   /** Leaves a file in the container itself, which a replacement would not have. */
   async markContainer(node: TestHost): Promise<void> {
-    await this.#inPod(node, "echo original > /tmp/container");
+    await this.inPod(node, "echo original > /tmp/container");
   }
 
   /** @param servers all that should vote. @param nodes those that run */
@@ -89,7 +89,7 @@ export class Site {
     assert.ok(first);
     await Promise.all(servers.map((server) => this.compareAccess(t, server)));
     for (const node of nodes) {
-      const found = await this.#inPod(node, "cat /data/file /tmp/container 2>&1; true");
+      const found = await this.inPod(node, "cat /data/file /tmp/container 2>&1; true");
       t.equal(found, `${this.#content}\noriginal`, `the volume and the container on ${node.name}`);
     }
     const { s3 } = this.hosts;
@@ -117,7 +117,7 @@ export class Site {
       );
   }
 
-  #inPod({ name }: TestHost, script: string): Promise<string> {
+  inPod({ name }: TestHost, script: string): Promise<string> {
     return until(
       `the pod on ${name}`,
       patienceMs,
@@ -133,7 +133,7 @@ export class Site {
       JSON.stringify({ apiVersion: "v1", kind: "List", items: workload(node.name, this.#content) }),
     );
     await this.kubectl("create", "-f", file);
-    await this.#inPod(node, `echo ${this.#content} > /data/file`);
+    await this.inPod(node, `echo ${this.#content} > /data/file`);
     await this.markContainer(node);
   }
 }

@@ -173,5 +173,18 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     await compareSeparate(t, imported);
   });
 
+  await procedure("give up a lost volume", async (t) => {
+    const claim = "s1/data-db-0";
+    const volume = await site.kubectl("-n", "s1", "get", "pvc", "data-db-0", "-o", "jsonpath={.spec.volumeName}");
+    await rm(join(s1.dataDir, "kubelet/local-path", volume), { recursive: true });
+    await site.kubectl("-n", "s1", "delete", "pod", "db-0");
+    await until("status to name the claim", patienceMs, async () => {
+      const { stdout } = await s5.try("status");
+      return stdout.includes(`triarch volume accept-empty ${claim}`) || undefined;
+    });
+    await s5.triarch("volume", "accept-empty", claim);
+    t.equal(await site.inPod(s1, "ls -A /data; echo end"), "end");
+  });
+
   t.same(runbook.unexecuted, [], "every block has been executed");
 });

@@ -233,6 +233,19 @@ export const shellFaults: readonly PlantedFault[] = [
     finding: /promise 6 .*has lost/,
   },
   {
+    name: "a kubelet creates any directory that a volume lacks",
+    edits: [
+      {
+        file: "apps/kubelet/src/volumes/local-volumes.ts",
+        search: 'if (!(await this.#mayCreate(volume))) return "missing";',
+        replacement: "",
+      },
+    ],
+    rounds: 1,
+    scenario: /\nlose-volume [^&\n]*\n/,
+    finding: /promise 13 .*empty volume/,
+  },
+  {
     name: "the controller waits too short a time before it fences a node",
     edits: [
       {

@@ -27,6 +27,7 @@ import { statefulSetController } from "./controllers/stateful-set.ts";
 import { jobController, jobOrphanController, jobTtlController } from "./controllers/job.ts";
 import { autoscalerController } from "./controllers/autoscaler.ts";
 import { volumeBinder } from "./controllers/volume-binder.ts";
+import { volumeDirectoryController } from "./controllers/volume-directories.ts";
 import { localPathProvisioner } from "./controllers/local-path.ts";
 import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
 import { dnsServiceController } from "./controllers/dns-service.ts";
@@ -49,6 +50,7 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "replicaset-controller", build: replicaSetController },
   { account: "ephemeral-volume-controller", build: ephemeralVolumeController },
   { account: "local-path-provisioner", build: localPathProvisioner },
+  { account: "local-path-provisioner", build: volumeDirectoryController },
   { account: "persistent-volume-binder", build: volumeBinder },
   { account: "attachdetach-controller", build: attachDetachController },
   { account: "horizontal-pod-autoscaler", build: autoscalerController },

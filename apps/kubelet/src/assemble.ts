@@ -28,6 +28,8 @@ import { defaultThresholds, parseThresholds, reservedBy, type Threshold } from "
 import { hugePagePools } from "./resources/huge-page-pools.ts";
 import type { DriverRegistryOptions } from "./volumes/csi/driver-registry.ts";
 import type { DeletedVolumes } from "./volumes/deleted-volumes.ts";
+import { hollowVolumes } from "./volumes/hollow-volumes.ts";
+import { LocalVolumes } from "./volumes/local-volumes.ts";
 import { NodeDirectories } from "./volumes/node-directories.ts";
 import { ObjectWatches } from "./volumes/object-watches.ts";
 import { VolumeManager } from "./volumes/volume-manager.ts";
@@ -48,10 +50,12 @@ export async function assemble(
   agent: NodeAgent;
   thresholds: readonly Threshold[];
   deletedVolumes: DeletedVolumes;
+  localVolumes: LocalVolumes;
 }> {
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
   const isReal = runtime.simulated !== true;
   const directories = new NodeDirectories(platform, dataDir);
+  const localVolumes = new LocalVolumes(platform, { client, nodeName, directories, isHollow: !isReal });
   const pulledImages = new PulledImages(platform, runtime, join(dataDir, "pulled-images.json"));
   await platform.files.mkdir(dataDir, { recursive: true });
   if (isReal) await directories.create();
@@ -92,6 +96,7 @@ export async function assemble(
         ...pluginRegistry,
         timers: platform.timers,
         directories,
+        localVolumes,
         nodeReporter: agent,
       })
     : undefined;
@@ -125,6 +130,7 @@ export async function assemble(
     ),
     devices,
     volumes,
+    setUpHollowVolumes: isReal ? undefined : hollowVolumes(localVolumes, api.persistentVolumes),
     fence,
     cgroups: driver === undefined ? undefined : api.metrics.measureCgroups(new PodCgroups({ driver }, { platform })),
     watches: new ObjectWatches(platform, { client, clock, rng, logger }),
@@ -134,7 +140,7 @@ export async function assemble(
     reservedPorts: [options.port, options.healthPort, ...(options.reservedPorts ?? [])],
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
   };
-  return { context, agent, thresholds, deletedVolumes: directories.deletedVolumes };
+  return { context, agent, thresholds, deletedVolumes: directories.deletedVolumes, localVolumes };
 }
 
 async function deviceManager(

@@ -55,7 +55,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   const isSynced = (): boolean => synced;
 
   const reporter = new StatusReporter(platform, { client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
-  const { context, agent, thresholds, deletedVolumes } = await assemble(platform, options, {
+  const { context, agent, thresholds, deletedVolumes, localVolumes } = await assemble(platform, options, {
     nodes,
     persistentVolumes: volumes,
     services,
@@ -94,7 +94,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     await volumes.start(signal);
     // The guard waits for the pods, whose volumes are known now.
     if (context.fence !== undefined) manager.relist();
-    await runLocalPathReclaimer(platform, { ...options, deletedVolumes, volumes, nodes }, signal);
+    await runLocalPathReclaimer(platform, { ...options, deletedVolumes, localVolumes, volumes, nodes }, signal);
   };
   const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);
   // Requests in flight to an unreachable API must not delay the exit.

@@ -72,6 +72,8 @@ t.test("directories expire after 24 hours, or as configured", async (t) => {
       clock: { nowMs: () => nowMs },
       deletedVolumes,
       deletedVolumeRetentionMs,
+      localVolumes: { follow: () => undefined },
+      client: { patch: async () => undefined },
     };
     await runLocalPathReclaimer(systemPlatform, options as unknown as ReclaimerOptions, stop.signal);
     return kept();

@@ -12,6 +12,7 @@ import { systemPlatform } from "@triarch/platform";
 import { ConfigError, type ConfigSource } from "../src/containers/config-source.ts";
 import { checkpointWriter } from "../src/pods/checkpoint.ts";
 import { containerMounts } from "../src/volumes/container-mounts.ts";
+import { LocalVolumes } from "../src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../src/volumes/node-directories.ts";
 import { pinInside } from "../src/volumes/pinned-path.ts";
 import { writeVolumeFiles } from "../src/volumes/volume-writer.ts";
@@ -75,12 +76,20 @@ async function runPod({ uid = "uid", key = "key", persistentVolume, ...parts }: 
   const source: ConfigSource = { configMap: () => data(key), secret: () => data(key), token: async () => "token" };
   // Stands for both the claim and its volume.
   const bound = {
-    metadata: { name: persistentVolume, annotations: { "pv.kubernetes.io/provisioned-by": localPath.provisioner } },
+    metadata: {
+      name: persistentVolume,
+      annotations: {
+        "pv.kubernetes.io/provisioned-by": localPath.provisioner,
+        "volume.kubernetes.io/selected-node": "n",
+      },
+    },
     spec: { volumeName: "pv", hostPath: { path: "/unused" } },
     status: { phase: "Bound" },
   };
   const client = { get: async () => bound } as unknown as KubeClient;
-  const manager = volumeManager({ directories, client, source });
+  // As on a hollow node, the volume gets its directory without a request.
+  const localVolumes = new LocalVolumes(systemPlatform, { client, nodeName: "n", directories, isHollow: true });
+  const manager = volumeManager({ directories, client, source, localVolumes });
   const volumes = manager.forPod(async () => undefined);
   try {
     await checkpointWriter(systemPlatform, directories)({ pod, volumes: {}, environments: {} });
@@ -113,6 +122,7 @@ for (const [field, caseOf] of Object.entries(fields)) {
       const own = [...podRoots.map(() => given.uid ?? "uid"), given.persistentVolume ?? "pv"];
       // Not normalized, so a name such as ".." allows nothing.
       guard.allowed = own.flatMap((name, i) => (name === "" || name.includes("/") ? [] : `${roots[i]}/${name}`));
+      guard.allowed = [...guard.allowed, join(directories.localPath, ".new")];
       const failure = await runPod(given).catch((error: Error) => error);
       outcomes.add(failure === undefined ? "started" : "failed");
       const left = await directories.pods();

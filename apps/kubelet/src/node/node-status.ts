@@ -1,6 +1,8 @@
 // Builds the Node object's status. Pure, except for reading the machine's facts once.
 import { arch, release } from "node:os";
 import {
+  localPath,
+  volumeDirectory,
   canonicalQuantity,
   kubernetesVersion,
   networkNotReadyMessage,
@@ -172,7 +174,11 @@ export function newNode(input: NodeStatusInput, registration: Registration = {})
     metadata: {
       name: input.nodeName,
       labels: { ...nodeLabels(input.nodeName, input.facts), ...labels },
-      ...(cloudProvider !== undefined && { annotations: { [providedIpAnnotation]: input.nodeIp } }),
+      annotations: {
+        // A claim can be provisioned here before the first report on the node's volumes.
+        [localPath.restoredAnnotation]: volumeDirectory.completeReport,
+        ...(cloudProvider !== undefined && { [providedIpAnnotation]: input.nodeIp }),
+      },
     },
     spec: { taints: withCloudTaint(taints, registration), ...(providerId !== undefined && { providerID: providerId }) },
     status: nodeStatus(input),

@@ -46,6 +46,7 @@ export async function startContainer(context: PodContext, request: StartRequest)
     // The pull may have taken longer than the node's lease.
     const obstacle = context.fence?.obstacleTo(pod);
     if (obstacle !== undefined) return { reason: "Fenced", message: obstacle };
+    resources.volumes?.requireDirectories();
     await runtime.startContainer(id);
     event("Normal", "Started", `Container started: ${container.name}`);
     return await postStart(context, request, id);
@@ -62,7 +63,7 @@ export async function startContainer(context: PodContext, request: StartRequest)
 async function create(context: PodContext, request: StartRequest, image: ImageInfo): Promise<string> {
   const { pod, container, attempt, sandbox, resources, signal } = request;
   const security = await securityOf(context, pod, container, image);
-  await resources.volumes?.setUp(pod, true, signal);
+  await resources.setUpVolumes(pod, true, signal);
   const podIps = podIpsOf(pod, sandbox, context.node.hostIp);
   const env = await resources.environment(pod, container, podIps);
   signal.throwIfAborted();
@@ -73,6 +74,7 @@ async function create(context: PodContext, request: StartRequest, image: ImageIn
   const config = containerConfig({ pod, container, attempt, env, mounts, security, nodeMemoryBytes, pidOf, round });
   const grants = (await context.devices?.prepare(pod, request)) ?? [];
   const devices = resources.volumes === undefined ? [] : containerDevices(container, resources.volumes.paths);
+  resources.volumes?.requireDirectories();
   return context.runtime.createContainer(
     sandbox,
     withDevices({ ...config, devices }, grants, await context.runtime.features()),

@@ -13,6 +13,7 @@ import type { NodeFacts } from "../containers/downward-api.ts";
 import type { DeviceManager } from "../devices/device-manager.ts";
 import type { CredentialProvider } from "../images/providers/credential-provider.ts";
 import type { PulledImages } from "../images/pulled-images.ts";
+import type { HollowSetUp } from "../volumes/hollow-volumes.ts";
 import type { ClusterDns } from "../volumes/network-files.ts";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { ObjectWatches } from "../volumes/object-watches.ts";
@@ -30,6 +31,8 @@ export interface PodContext {
   readonly directories: NodeDirectories | undefined;
   readonly volumes: VolumeManager | undefined;
   readonly pulledImages: PulledImages | undefined;
+  /** Only with the hollow runtime. */
+  readonly setUpHollowVolumes?: HollowSetUp | undefined;
   readonly cgroups?: PodCgroups | undefined;
   readonly devices?: DeviceManager | undefined;
   /** Absent without node failover. */

@@ -35,6 +35,11 @@ export class PodResources {
     }, checkpoint);
   }
 
+  /** @param inUse the pod has a sandbox. @throws ConfigError naming the first volume that is not ready */
+  async setUpVolumes(pod: Pod, inUse: boolean, signal: AbortSignal): Promise<void> {
+    await (this.volumes?.setUp(pod, inUse, signal) ?? this.#context.setUpHollowVolumes?.(pod, signal));
+  }
+
   checkpoint(pod: Pod): Checkpoint {
     return {
       pod,

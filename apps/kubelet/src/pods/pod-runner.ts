@@ -142,7 +142,7 @@ export class PodRunner {
     let reason = "FailedMount";
     try {
       if (directories !== undefined) rejectUnsupported(pod, undefined, await runtime.features());
-      await this.#resources.volumes?.setUp(pod, false, signal);
+      await this.#resources.setUpVolumes(pod, false, signal);
       signal.throwIfAborted();
       reason = "FailedCreatePodSandBox";
       if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts, this.#context.vxlanPort);

@@ -1,15 +1,29 @@
 // Sets aside the data of this node's released local-path volumes, and reports that on the Node. The provisioner then deletes
 // the PersistentVolume. The data returns if a restore brings the volume back within the retention period.
-import { localPath, localPathNode, reclaimingNode, type Node, type PersistentVolume } from "@triarch/apimachinery";
+// It also reports the directories that are missing, and those that the provisioner does not know of yet.
+import {
+  directoryStateOf,
+  localPath,
+  localPathNode,
+  reclaimingNode,
+  volumeDirectory,
+  type Node,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, type Informer } from "@triarch/informer";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { DeletedVolumes } from "./deleted-volumes.ts";
+import type { LocalVolumes } from "./local-volumes.ts";
 
 const defaultRetentionMs = 24 * 3_600_000;
 const expiryIntervalMs = 60_000;
+/** While a directory is missing. */
+const searchIntervalMs = 5_000;
+/** Of each kind, so that the report fits a Node's annotations. */
+const reportedMax = 1_000;
 
 export interface ReclaimerOptions {
   readonly client: KubeClient;
@@ -17,6 +31,7 @@ export interface ReclaimerOptions {
   readonly nodeName: string;
   readonly clock: Clock;
   readonly deletedVolumes: DeletedVolumes;
+  readonly localVolumes: Pick<LocalVolumes, "follow" | "inspect">;
   readonly deletedVolumeRetentionMs?: number | undefined;
   readonly volumes: Informer<PersistentVolume>;
   /** This node only. */
@@ -31,14 +46,20 @@ export async function runLocalPathReclaimer(
 ): Promise<void> {
   const { volumes, nodes, nodeName, logger } = options;
   const queue = createWorkQueue(undefined, { platform });
+  options.localVolumes.follow(ownVolumes(options), () => queue.add(nodeName));
   volumes.onChange(({ object }) => localPathNode(object) === nodeName && queue.add(nodeName));
-  nodes.onChange(({ type }) => type === "added" && queue.add(nodeName));
+  // The report differs from the last one written after a restore, and while the cache lags behind that write.
+  nodes.onChange((event) => {
+    const reportOf = ({ metadata }: Node) => metadata?.annotations?.[localPath.restoredAnnotation];
+    if (event.type === "added" || (event.type === "updated" && reportOf(event.object) !== reportOf(event.previous)))
+      queue.add(nodeName);
+  });
   if (signal.aborted) return;
   signal.addEventListener("abort", () => queue.shutDown(), { once: true });
   while ((await queue.next()) !== undefined) {
     try {
-      await reconcile(options).finally(() => expire(options));
-      queue.addAfter(nodeName, expiryIntervalMs);
+      const isComplete = await reconcile(options).finally(() => expire(options));
+      queue.addAfter(nodeName, isComplete ? expiryIntervalMs : searchIntervalMs);
       queue.forget(nodeName);
     } catch (error) {
       logger.warn({ error }, "failed to reclaim local-path volumes, retrying");
@@ -48,17 +69,23 @@ export async function runLocalPathReclaimer(
   }
 }
 
-async function reconcile(options: ReclaimerOptions): Promise<void> {
-  const { client, clock, logger, volumes, deletedVolumes, nodeName } = options;
+function ownVolumes({ volumes, nodeName }: ReclaimerOptions): readonly PersistentVolume[] {
+  return volumes.lister.list().filter((volume) => localPathNode(volume) === nodeName);
+}
+
+/** @returns whether every volume has its directory */
+async function reconcile(options: ReclaimerOptions): Promise<boolean> {
+  const { client, clock, logger, deletedVolumes, localVolumes, nodeName } = options;
   const reclaimed: string[] = [];
-  const restored: string[] = [];
-  const own = volumes.lister.list().filter((volume) => localPathNode(volume) === nodeName);
+  const entries = { found: [] as string[], missing: [] as string[] };
+  const own = ownVolumes(options);
   if (own.length > 0) await deletedVolumes.prepare();
   for (const cached of own) {
     const { name = "", uid, annotations } = cached.metadata ?? {};
     if (reclaimingNode(cached) === undefined) {
-      const data = (await deletedVolumes.restore(cached)) ? "found" : "missing";
-      if (annotations?.[localPath.restoreAnnotation] !== undefined) restored.push(`${uid}=${data}`);
+      const data = await inspect(localVolumes, cached, logger);
+      const isAwaited = directoryStateOf(cached) !== "expected" || annotations?.[localPath.restoreAnnotation];
+      if (data === "missing" || isAwaited) entries[data].push(`${uid}=${data}`);
       continue;
     }
     // The cache may be behind an operator who has just changed the policy to Retain.
@@ -68,10 +95,27 @@ async function reconcile(options: ReclaimerOptions): Promise<void> {
       logger.warn({ volume: name }, "removed a deleted volume at once, because its disk is too full to set it aside");
     reclaimed.push(name);
   }
+  const restored = [entries.found, entries.missing].flatMap((kind) => kind.slice(0, reportedMax));
   await report(options, {
     [localPath.reclaimedAnnotation]: reclaimed.join(",") || null,
-    [localPath.restoredAnnotation]: restored.join(",") || null,
+    [localPath.restoredAnnotation]: [volumeDirectory.completeReport, ...restored].join(","),
   });
+  return entries.missing.length === 0;
+}
+
+/** A disk that is too full for a new directory must not keep the released volumes from being removed. */
+async function inspect(
+  localVolumes: ReclaimerOptions["localVolumes"],
+  volume: PersistentVolume,
+  logger: Logger,
+): Promise<"found" | "missing"> {
+  try {
+    return await localVolumes.inspect(volume);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    logger.warn({ volume: volume.metadata?.name, error }, "cannot create or bring back a volume's directory");
+    return "missing";
+  }
 }
 
 async function report(

@@ -1,7 +1,7 @@
 // The kubelet's data directory.
 //   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/, csi/
 //   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, and the pod's checkpoint
-//   local-path/VOLUME/  persistent volumes; see deleted-volumes.ts for local-path/.deleted/
+//   local-path/VOLUME/  persistent volumes; see deleted-volumes.ts for local-path/.deleted/, and local-volumes.ts for .new
 //   nfs/UID/NAME        mounted NFS volumes
 //   pod-directories/UID an empty record of a directory in /var/lib/kubelet/pods; see pod-directories.ts
 //   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts

@@ -5,6 +5,7 @@ import type { KubeClient } from "@triarch/client";
 import { ConfigError } from "../containers/config-source.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import { readBoundClaim, usesOf, type BoundClaim } from "./claims.ts";
+import type { LocalVolumes } from "./local-volumes.ts";
 import type { NodeDirectories } from "./node-directories.ts";
 import type { PodDirectories } from "./pod-directories.ts";
 import { isProjected } from "./projected-files.ts";
@@ -16,6 +17,7 @@ import type { VolumePath, VolumePlugin, VolumeRequest, VolumeSpec } from "./volu
 export interface VolumeHost {
   readonly client: Pick<KubeClient, "get">;
   readonly directories: NodeDirectories;
+  readonly localVolumes: Pick<LocalVolumes, "isLost">;
   readonly podDirectories: PodDirectories;
   /** The first that supports a volume serves it. */
   readonly plugins: readonly VolumePlugin[];
@@ -72,6 +74,12 @@ export class PodVolumes {
     return done;
   }
 
+  /** A runtime may create the source of a bind mount, so this comes last before each of its calls. @throws ConfigError */
+  requireDirectories(): void {
+    for (const [name, { path }] of this.paths)
+      if (this.#host.localVolumes.isLost(path)) throw new ConfigError(`the directory of volume "${name}" is missing`);
+  }
+
   /** Resolves when no file is being written. */
   settled(): Promise<void> {
     return this.#write(() => Promise.resolve());
@@ -93,7 +101,7 @@ export class PodVolumes {
     const refreshes = (pod.spec?.volumes ?? []).map(async (volume) => {
       const path = this.paths.get(volume.name);
       if (path === undefined || signal.aborted || !(isProjected(volume) || path.needsRefresh === true)) return;
-      await refresh(volume, path).catch((error: unknown) => failures.push(failure(volume, error)));
+      await refresh(volume, path).catch((error: unknown) => failures.push(setUpFailure(volume, error)));
     });
     const completion = this.#completeDirectory(pod, signal).catch((cause: unknown) => {
       const message = `backup agents cannot find this pod's volumes in /var/lib/kubelet/pods: ${messageOf(cause)}`;
@@ -137,13 +145,14 @@ export class PodVolumes {
     await this.#createDirectory(pod, signal).catch(leaveToRefresh);
     for (const volume of neededVolumes(pod)) {
       const known = this.paths.get(volume.name);
-      if (known !== undefined && (inUse || known.legacy !== true)) continue;
+      if (known !== undefined && this.#host.localVolumes.isLost(known.path)) this.paths.delete(volume.name);
+      else if (known !== undefined && (inUse || known.legacy !== true)) continue;
       signal.throwIfAborted();
       try {
         this.paths.set(volume.name, await this.#setUp(pod, volume, inUse, signal));
       } catch (error) {
         signal.throwIfAborted();
-        throw failure(volume, error);
+        throw setUpFailure(volume, error);
       }
     }
   }
@@ -243,6 +252,6 @@ export function neededVolumes(pod: Pod): readonly Volume[] {
 /** A pod can run without its directory. `refresh` repeats the step, and reports its failure. */
 function leaveToRefresh(): void {}
 
-function failure({ name }: Volume, cause: unknown): ConfigError {
+export function setUpFailure({ name }: Volume, cause: unknown): ConfigError {
   return new ConfigError(`MountVolume.SetUp failed for volume "${name}" : ${messageOf(cause)}`, { cause });
 }

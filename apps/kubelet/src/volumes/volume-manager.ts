@@ -11,6 +11,7 @@ import type { NodeFacts } from "../containers/downward-api.ts";
 import { SerialTask } from "../model/serial-task.ts";
 import type { NodeReporter } from "./csi/attachments.ts";
 import { CsiPlugin } from "./csi/csi-plugin.ts";
+import type { LocalVolumes } from "./local-volumes.ts";
 import type { NodeDirectories } from "./node-directories.ts";
 import { PluginDirectory } from "./plugin-directory.ts";
 import { emptyDirPlugin } from "./plugins/empty-dir.ts";
@@ -32,6 +33,7 @@ export interface VolumeManagerOptions {
   readonly registry?: Registry;
   readonly recorder: Pick<EventRecorder, "event">;
   readonly directories: NodeDirectories;
+  readonly localVolumes: LocalVolumes;
   /** What drivers see as /var/lib/kubelet. Default: `kubelet` in the data directory. */
   readonly csiRootDir?: string | undefined;
   /** Holds the containers' logs. If it is in the data directory, pods see it as /var/log. */
@@ -79,7 +81,7 @@ export class VolumeManager {
     const plugins = [
       ...projectedPlugins(platform, directories, source, node),
       imagePlugin(platform, directories),
-      localPathPlugin(platform, directories),
+      localPathPlugin(platform, options.localVolumes),
       localPlugin(platform),
       hostPathPlugin(
         platform,

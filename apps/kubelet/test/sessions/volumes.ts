@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { localPath, type Node } from "@triarch/apimachinery";
+import { localPath, volumeDirectory, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { localImage, mountsBelow } from "@triarch/machine";
 import { namespace, podsOn, shell } from "../support/pods.ts";
@@ -41,6 +41,7 @@ t.test("a local-path volume keeps its data until it is released", async (t) => {
   const annotations = {
     "pv.kubernetes.io/provisioned-by": localPath.provisioner,
     "volume.kubernetes.io/selected-node": node.name,
+    [volumeDirectory.stateAnnotation]: "requested",
   };
   await pods.object(persistentVolumes, "pvc-1", {
     metadata: { name: "pvc-1", annotations },
@@ -54,6 +55,13 @@ t.test("a local-path volume keeps its data until it is released", async (t) => {
   });
   const status = { type: "merge", subresource: "status" } as const;
   await client.patch(persistentVolumeClaims, { namespace, name: "data" }, { status: { phase: "Bound" } }, status);
+  // The test stands in for the provisioner.
+  await until("the new directory", async () => {
+    const { metadata } = await client.get<Node>(resourceRefs.nodes, { name: node.name });
+    return metadata?.annotations?.[localPath.restoredAnnotation]?.endsWith("=found") === true || undefined;
+  });
+  const served = { metadata: { annotations: { [volumeDirectory.stateAnnotation]: "expected" } } };
+  await client.patch(persistentVolumes, { name: "pvc-1" }, served, { type: "merge" });
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
   await pods.output(
     "writer",

@@ -1,15 +1,25 @@
 // A node's volumes without a kubelet or an API server: objects are in a map, and every volume in use is attached at once.
+import { mkdirSync } from "node:fs";
 import { mkdtemp, realpath } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Test } from "tap";
-import type { Node, PersistentVolume, PersistentVolumeSpec, Pod, PodSpec, Volume } from "@triarch/apimachinery";
+import {
+  isLocalPathVolume,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeSpec,
+  type Pod,
+  type PodSpec,
+  type Volume,
+} from "@triarch/apimachinery";
 import { systemClock, systemTimers, utf8 } from "@triarch/base";
 import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client";
 import type { InformerEvent } from "@triarch/informer";
 import { removeMountedTree } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { Registry, silentLogger } from "@triarch/telemetry";
+import { LocalVolumes } from "../../src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../../src/volumes/node-directories.ts";
 import type { PodVolumes } from "../../src/volumes/pod-volumes.ts";
 import { claimIndex, VolumeManager, type VolumeManagerOptions } from "../../src/volumes/volume-manager.ts";
@@ -40,6 +50,7 @@ export function volumeManager(
       lister: { get: () => undefined, list: () => [], byIndex: () => [] },
       onChange: () => undefined,
     },
+    localVolumes: new LocalVolumes(systemPlatform, { ...options, nodeName: "n", isHollow: false }),
     ...options,
   });
 }
@@ -121,10 +132,11 @@ export async function volumeNode(t: Test, options: Partial<VolumeManagerOptions>
       node.manager.close();
       node.manager = await start();
     },
-    /** Stores the volume "pv" and its claim "data". */
+    /** Stores the volume "pv" and its claim "data". A local-path volume gets its directory. */
     bind(spec: PersistentVolumeSpec, metadata = {}, claim = {}): void {
       const claimRef = { namespace: "ns", name: "data" };
       const object = { metadata: { name: "pv", ...metadata }, spec: { claimRef, ...spec } };
+      if (isLocalPathVolume(object)) mkdirSync(join(directories.localPath, "pv"), { recursive: true });
       const bound = { spec: { volumeName: "pv" }, status: { phase: "Bound" }, ...claim };
       objects.set("persistentvolumes", object).set("persistentvolumeclaims", bound as KubeObject);
       for (const listener of listeners) listener({ type: "added", object });

@@ -14,6 +14,7 @@ import { registerLocalCommands } from "./local.ts";
 import { registerMemberCommands } from "./member.ts";
 import { registerRelayCommands } from "./relay.ts";
 import { registerSnapshotCommands } from "./snapshot.ts";
+import { registerVolumeCommands } from "./volume.ts";
 import { registerWalCommands } from "./wal.ts";
 
 /** The whole command tree. Building it loads no command implementation. */
@@ -36,6 +37,7 @@ export function buildProgram({ platform = systemPlatform }: OnPlatform = {}): Co
   registerSnapshotCommands(platform, program);
   registerMemberCommands(platform, program);
   registerLifecycleCommands(platform, program);
+  registerVolumeCommands(platform, program);
   registerImageCommands(platform, program);
   registerWalCommands(platform, program);
   registerDrillCommands(platform, program);

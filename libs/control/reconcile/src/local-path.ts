@@ -1,21 +1,26 @@
-// Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it at the first mount.
+// Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it on request.
 // When the volume is released, the kubelet sets the data aside and reports that on its Node; only then is the volume deleted.
 import {
+  checksDirectories,
+  directoryStateOf,
   localPath,
+  missingPartOf,
+  placeOnNode,
+  restoredDataOf,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type StorageClass,
   volumeAnnotation,
   volumeAnnotations,
+  volumeDirectory,
 } from "@triarch/apimachinery";
 import { claimReference } from "./volume-matching.ts";
 import { nameOf, uidOf } from "./workload.ts";
 
 export { reclaimingNode } from "@triarch/apimachinery";
 
-const { provisioner, reclaimedAnnotation, rootAnnotation } = localPath;
-const hostnameLabel = "kubernetes.io/hostname";
+const { provisioner, reclaimedAnnotation } = localPath;
 
 /** The default StorageClass of a new cluster. */
 export const localPathClass: StorageClass = {
@@ -55,22 +60,23 @@ export function localPathVolume(
   node: Node,
 ): PersistentVolume {
   const name = `pvc-${uidOf(claim)}`;
-  const values = [node.metadata?.labels?.[hostnameLabel] ?? nameOf(node)];
-  const root = node.metadata?.annotations?.[rootAnnotation] ?? "/var/lib/triarch/local-path";
+  const { path, nodeAffinity } = placeOnNode(node, name);
   return {
     metadata: {
       name,
-      annotations: { [volumeAnnotations.provisionedBy]: provisioner, [volumeAnnotations.selectedNode]: nameOf(node) },
+      annotations: {
+        [volumeAnnotations.provisionedBy]: provisioner,
+        [volumeAnnotations.selectedNode]: nameOf(node),
+        ...(checksDirectories(node) && { [volumeDirectory.stateAnnotation]: "requested" }),
+      },
     },
     spec: {
       accessModes: claim.spec?.accessModes ?? [],
       capacity: { storage: claim.spec?.resources?.requests?.["storage"] ?? "0" },
       claimRef: claimReference(claim),
       // Backup tools skip hostPath volumes. Kubelets of every release recognise the volume by its annotation.
-      local: { path: `${root}/${name}` },
-      nodeAffinity: {
-        required: { nodeSelectorTerms: [{ matchExpressions: [{ key: hostnameLabel, operator: "In", values }] }] },
-      },
+      local: { path },
+      nodeAffinity,
       persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? "Delete",
       storageClassName: nameOf(storageClass),
     },
@@ -80,4 +86,21 @@ export function localPathVolume(
 /** Whether the node's kubelet has removed the volume's data or set it aside. */
 export function hasReclaimed(node: Node, volume: PersistentVolume): boolean {
   return node.metadata?.annotations?.[reclaimedAnnotation]?.split(",").includes(nameOf(volume)) === true;
+}
+
+export interface DirectoryMarks {
+  readonly state: ReturnType<typeof directoryStateOf>;
+  readonly missing: ReturnType<typeof missingPartOf>;
+}
+
+/** @param node the volume's own, or undefined if it does not exist. @returns the volume's marks, if they change */
+export function planDirectory(volume: PersistentVolume, node: Node | undefined): DirectoryMarks | undefined {
+  const present = directoryStateOf(volume);
+  const isFound = node !== undefined && restoredDataOf(node, volume) === "found";
+  // A kubelet that was rolled back lets pods write to the volume although the request is pending.
+  const isIgnored = node !== undefined && present === "requested" && !checksDirectories(node);
+  const state = isFound || isIgnored ? "expected" : present;
+  const missing = volume.status?.phase === "Bound" ? missingPartOf(volume, node) : undefined;
+  const isSame = state === present && missing === volume.metadata?.labels?.[volumeDirectory.missingLabel];
+  return isSame ? undefined : { state, missing };
 }

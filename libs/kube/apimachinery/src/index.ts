@@ -79,6 +79,7 @@ export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
 export * from "./volumes/attachment.ts";
 export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
+export * from "./volumes/volume-directory.ts";
 export { subdomainName } from "./compat/names.ts";
 export { lastChangeTriggerTime } from "./endpoint-annotations.ts";
 export * from "./admission-plugins.ts";

@@ -42,3 +42,4 @@ export {
 } from "./credentials/recovery-key.ts";
 export { replaceExposedSecretsKey } from "./credentials/replaced-recovery-key.ts";
 export { recipientsLine } from "./status/backup-recipients.ts";
+export { acceptEmptyVolume, type AcceptEmptyOptions, type AcceptEmptyOutcome } from "./volumes/accept-empty.ts";

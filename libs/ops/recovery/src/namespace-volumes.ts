@@ -1,5 +1,5 @@
 // Reserves the volumes of all claims before the first claim exists, so that no claim can bind to another's volume.
-import { localPath, localPathNode, objectAt, type JsonObject } from "@triarch/apimachinery";
+import { localPath, localPathNode, objectAt, volumeDirectory, type JsonObject } from "@triarch/apimachinery";
 import { assertDefined, assertNever } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { Rejection, type NamespaceApi } from "./namespace-api.ts";
@@ -8,7 +8,7 @@ import { planVolumeStep } from "./namespace-volume-plan.ts";
 import { metadataField } from "./stored-objects.ts";
 
 export interface VolumeOutcome {
-  readonly kind: "reserved" | "empty" | "waiting" | "failed";
+  readonly kind: "reserved" | "lacking" | "empty" | "waiting" | "failed";
   readonly note: string;
 }
 
@@ -63,7 +63,11 @@ async function advance(item: SavedObject, { api, volumes, dryRun }: VolumeContex
           spec: { claimRef: { ...referenceTo(item.object), uid: null, resourceVersion: null } },
         });
       }
-      return { kind: "reserved", note: `bound to volume ${name} again` };
+      return step.lack === undefined
+        ? { kind: "reserved", note: `bound to volume ${name} again` }
+        : lackingOutcome(step.lack);
+    case "lacking":
+      return lackingOutcome(step.lack);
     case "recreate":
       if (!dryRun) await api.create(volumesPath, recreated(assertDefined(savedVolume, "it was saved"), item.object));
       return { kind: "waiting", note: `gets volume ${name} back if node ${nodeName} still has its data` };
@@ -79,6 +83,10 @@ async function advance(item: SavedObject, { api, volumes, dryRun }: VolumeContex
   }
 }
 
+function lackingOutcome(lack: string): VolumeOutcome {
+  return { kind: "lacking", note: `FAILED: ${lack}` };
+}
+
 function emptyOutcome(reason: string): VolumeOutcome {
   return { kind: "empty", note: `gets a new, empty volume, because ${reason}` };
 }
@@ -89,7 +97,10 @@ function rejectedOutcome(error: unknown): VolumeOutcome {
 }
 
 function recreated(volume: JsonObject, claim: JsonObject): JsonObject {
-  const { name = "", labels = {}, annotations = {} } = objectAt(volume, "metadata") ?? {};
+  const metadata = objectAt(volume, "metadata") ?? {};
+  const { name = "", labels = {} } = metadata;
+  // A request for an empty directory that was pending in the backup has been served since.
+  const annotations = { ...objectAt(metadata, "annotations"), [volumeDirectory.stateAnnotation]: "expected" };
   const spec = { ...objectAt(volume, "spec"), claimRef: referenceTo(claim) };
   const body = { apiVersion: "v1", kind: "PersistentVolume", metadata: { name, labels, annotations }, spec };
   return annotated(body, localPath.restoreAnnotation);

@@ -78,13 +78,15 @@ export async function restoreNamespace(
   }
   for (const [item, reason] of skipped) report({ label: labelOf(item), outcome: `skipped: ${reason}` });
 
-  if (dryRun) return { failed: restorer.failed.size };
+  const lacking = planned.filter((item) => volumes.get(item)?.kind === "lacking");
+  const countFailed = (): number => new Set([...restorer.failed, ...lacking]).size;
+  if (dryRun) return { failed: countFailed() };
   for (const item of planned) {
     signal?.throwIfAborted();
     await restorer.restoreManagers(item);
   }
 
-  let failed = restorer.failed.size;
+  let failed = countFailed();
   const restored = planned.filter((item) => !restorer.failed.has(item));
   for await (const { label, description, matters } of compareNamespace(
     platform,

@@ -6,6 +6,7 @@ import { utf8, utf8Text } from "@triarch/base";
 import { emptyKeyring } from "@triarch/host-plan";
 import { keyringOfCopy, settingsOfCopy } from "../src/copy/copy-configuration.ts";
 import { copyEditors } from "../src/copy/copy-rows.ts";
+import { withdrawDirectoryRequests } from "../src/directory-requests.ts";
 import { accessIn, keepAccess } from "../src/present/keep-access.ts";
 import { keepPolicy, policyFromArchive } from "../src/present/keep-policy.ts";
 import { EditableRows, EditingReview, type RowEditor } from "../src/row-edits.ts";
@@ -89,6 +90,16 @@ t.test("a copy has nothing that leads to the original", async (t) => {
   });
   t.notMatch(JSON.stringify(keyring), original);
   t.equal(keyring.authorities.ca?.issuer.keyPem, "current");
+});
+
+t.test("a restore brings back no request for an empty directory", async (t) => {
+  const volumes = (state: string) => ({
+    "/registry/persistentvolumes/new": core("PersistentVolume", "new", {
+      metadata: { name: "new", annotations: { "triarch.dev/directory": state } },
+    }),
+    "/registry/persistentvolumes/old": core("PersistentVolume", "old"),
+  });
+  t.strictSame((await edited(volumes("requested"), withdrawDirectoryRequests)).rows, volumes("expected"));
 });
 
 t.test("the current policy replaces the snapshot's, and an unknown one prunes nothing", async (t) => {

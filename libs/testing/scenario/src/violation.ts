@@ -12,6 +12,7 @@ const promises = [
   "tenants",
   "input",
   "one writer",
+  "no silent substitute",
 ] as const;
 export type PromiseName = (typeof promises)[number];
 

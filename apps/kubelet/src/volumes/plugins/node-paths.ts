@@ -1,33 +1,27 @@
 // Volumes that are a path of the node: hostPath, local and local-path.
 import { join, normalize } from "node:path";
 import { isLocalPathVolume, type HostPathVolumeSource, type Pod } from "@triarch/apimachinery";
-import { confinedNames } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { directoryUsage, fileSystemUsage } from "../disk-usage.ts";
 import { applyFsGroup } from "../fs-group.ts";
-import type { NodeDirectories } from "../node-directories.ts";
+import type { LocalVolumes } from "../local-volumes.ts";
 import type { PluginDirectory } from "../plugin-directory.ts";
 import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "../volume-plugin.ts";
 
 /** It must come before the other two, because its PersistentVolumes have `local`, or up to release 0.3 `hostPath`. */
-export function localPathPlugin(platform: Platform, directories: NodeDirectories): VolumePlugin {
+export function localPathPlugin(platform: Platform, localVolumes: LocalVolumes): VolumePlugin {
   return {
     name: "triarch.dev/local-path",
     supports: ({ persistentVolume }) => persistentVolume !== undefined && isLocalPathVolume(persistentVolume),
     async setUp(request) {
-      const { pod, persistentVolume, isShared } = request;
+      const { pod, persistentVolume = {}, isShared, signal } = request;
       requirePlainDirectory(request);
-      // Found by name, so that the data directory can move.
-      const path = confinedNames(directories.localPath, persistentVolume?.metadata?.name ?? "");
-      // After a restore of the whole cluster, a pod can start before the reclaimer has seen its volume.
-      await directories.deletedVolumes.restore(persistentVolume ?? {});
-      const isNew = (await platform.files.mkdir(path, { recursive: true })) !== undefined;
-      if (isNew) await platform.files.chmod(path, 0o777);
+      const path = await localVolumes.require(persistentVolume, signal);
       const readOnly = isReadOnlyClaim(request);
       // Neither a restart of the node nor a second pod with the same group changes the modes that a database has set.
       const policy = isShared ? { fsGroupChangePolicy: "OnRootMismatch" } : {};
-      if (!readOnly && (isNew || !hasRun(pod)))
+      if (!readOnly && (!hasRun(pod) || (await isEmpty(platform, path))))
         await applyFsGroup(platform, path, { ...pod.spec?.securityContext, ...policy });
       return { path, readOnly };
     },
@@ -90,6 +84,11 @@ function requirePlainDirectory(spec: VolumeSpec): void {
   if (isBlock(spec) || mountOptions.length > 0) {
     throw new ConfigError(`PersistentVolume "${metadata?.name}": a directory has no volumeMode Block or mountOptions`);
   }
+}
+
+/** A directory without subdirectories has two links, so a large volume is rarely listed. */
+async function isEmpty({ files }: Platform, path: string): Promise<boolean> {
+  return (await files.stat(path)).nlink <= 2 && (await files.readdir(path)).length === 0;
 }
 
 function hasRun({ status }: Pod): boolean {

@@ -1,17 +1,20 @@
 // The strategies of PersistentVolume and PersistentVolumeClaim. A volume's source is immutable, and a claim may grow.
 import {
+  awaitsAcceptedDirectory,
   carryField,
   childOf,
   compareQuantities,
   type FieldError,
   forbidden,
   invalid,
+  isLocalPathVolume,
   type JsonObject,
   type MutableObject,
   notSupported,
   objectAt,
   ownField,
   parseQuantity,
+  type PersistentVolume,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   qualifiedName,
@@ -60,7 +63,8 @@ export const persistentVolumes: KindStrategy = defineStrategy({
     // Kubernetes validates an updated volume twice, as a volume and as part of the update.
     const errors: Errors = [...validateVolume(next)];
     const source = withoutNewSecret(spec, before);
-    if (!semanticEqual(sourceOf(source), sourceOf(before))) {
+    const mayMove = isLocalPathMove(typed<PersistentVolume>(next), typed<PersistentVolume>(old));
+    if (!mayMove && !semanticEqual(sourceOf(source), sourceOf(before))) {
       const shown = structDiff("io.k8s.api.core.v1.PersistentVolumeSpec", before, source, persistentVolumeSourceOrder);
       const text = `spec.persistentvolumesource is immutable after creation\n${shown}`;
       errors.push(forbidden("spec.persistentvolumesource", text));
@@ -68,7 +72,7 @@ export const persistentVolumes: KindStrategy = defineStrategy({
     const mode = ownField(spec, "volumeMode");
     if (mode !== ownField(before, "volumeMode")) errors.push(immutable("volumeMode", mode));
     const affinity = objectAt(before, "nodeAffinity");
-    if (affinity !== undefined && !sameAffinity(objectAt(spec, "nodeAffinity"), affinity)) {
+    if (!mayMove && affinity !== undefined && !sameAffinity(objectAt(spec, "nodeAffinity"), affinity)) {
       const text = "field is immutable, except for updating from beta label to GA";
       const now = objectAt(spec, "nodeAffinity");
       const shown = now === undefined ? undefined : goStruct("io.k8s.api.core.v1.VolumeNodeAffinity", now);
@@ -272,4 +276,10 @@ function checkClaimResource(errors: Errors, path: string, name: string): boolean
   if (name === "storage" || !isNativeResource(name)) return true;
   errors.push(notSupported(path, name, ["storage"]));
   return false;
+}
+
+/** Unlike in Kubernetes, the write that accepts an empty local-path volume may also give it another node and path. */
+function isLocalPathMove(next: PersistentVolume, old: PersistentVolume): boolean {
+  const isSameKind = (["local", "hostPath"] as const).some((kind) => next.spec?.[kind] && old.spec?.[kind]);
+  return isSameKind && isLocalPathVolume(old) && awaitsAcceptedDirectory(next);
 }

@@ -10,7 +10,7 @@ export const localPath = {
   reclaimedAnnotation: "triarch.dev/reclaimed-volumes",
   /** On a PersistentVolume that a restore has created again: requests a report on its data from its node. */
   restoreAnnotation: "triarch.dev/restore-data",
-  /** On a Node: `UID=found` or `UID=missing` for each such volume, separated by commas. */
+  /** On a Node: `UID=found` or `UID=missing` for each such volume and those of volume-directory.ts, separated by commas. */
   restoredAnnotation: "triarch.dev/restored-volumes",
 } as const;
 
@@ -32,7 +32,7 @@ export function localPathNode(volume: PersistentVolume): string | undefined {
   return isLocalPathVolume(volume) ? volumeAnnotation(volume, "selectedNode") : undefined;
 }
 
-/** The node's report on a volume with `restoreAnnotation`; undefined until it has made one. */
+/** The node's report on a volume's directory; undefined if it has made none. */
 export function restoredDataOf(node: Node, volume: PersistentVolume): "found" | "missing" | undefined {
   const reports = node.metadata?.annotations?.[localPath.restoredAnnotation]?.split(",") ?? [];
   return (["found", "missing"] as const).find((data) => reports.includes(`${volume.metadata?.uid}=${data}`));

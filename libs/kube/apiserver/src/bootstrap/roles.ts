@@ -86,7 +86,8 @@ export function defaultRbacObjects(): readonly RbacObject[] {
     ],
     [localPathRole]: [
       rule("create", "storage.k8s.io", "storageclasses"),
-      rule("create delete", "core", "persistentvolumes"),
+      rule("create delete patch", "core", "persistentvolumes"),
+      rule("delete", "core", "pods"),
       rule("patch", "core", "persistentvolumeclaims"),
       rule("get", "core", "nodes"),
       events,

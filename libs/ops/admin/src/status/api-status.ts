@@ -20,6 +20,8 @@ import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import { droppedRotation } from "../credentials/rotation-turn.ts";
+import type { StatusProblem } from "./facts.ts";
+import { readVolumeProblems } from "./volume-problems.ts";
 
 /** A join requires the clocks to agree this well. */
 const clockSkewMaxMs = 60_000;
@@ -51,16 +53,21 @@ export interface ApiStatus {
   readonly droppedRotation?: RotationProgress | undefined;
   /** What each server with a manifests directory cannot apply. Absent on an agent. */
   readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
+  /** Absent on an agent. */
+  readonly volumeProblems?: readonly StatusProblem[];
 }
 
 export async function readApiStatus(platform: Platform, client: KubeClient): Promise<ApiStatus> {
-  const [status, hosts, cluster, manifests] = await Promise.all([
+  const [status, hosts, cluster, manifests, volumeProblems] = await Promise.all([
     componentsAndNodes(client, { platform }),
     readHosts(client),
     readClusterObject(client),
     // Secrets may be undecryptable, which must not hide the nodes.
     readManifestReports(client).catch((error: unknown) => [
       { server: "any server", problems: [`cannot read the reports: ${messageOf(error)}`] },
+    ]),
+    readVolumeProblems(client).catch((error: unknown): StatusProblem[] => [
+      { code: "readFailed", message: `cannot read the PersistentVolumes: ${messageOf(error)}` },
     ]),
   ]);
   const lifecycle = lifecycleProgress(cluster?.status?.operations);
@@ -70,7 +77,16 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
     .filter(({ name, standby }) => standby ?? lifecycle.healing?.standbys.some((known) => known.name === name))
     .map((host) => ({ ...host, standby: true as const }));
   const rollout = cluster?.status?.rollout;
-  return { ...status, agents, standbys, lifecycle, rollout, droppedRotation: droppedRotation(cluster), manifests };
+  return {
+    ...status,
+    agents,
+    standbys,
+    lifecycle,
+    rollout,
+    droppedRotation: droppedRotation(cluster),
+    manifests,
+    volumeProblems,
+  };
 }
 
 /** The API servers write these Secrets. */

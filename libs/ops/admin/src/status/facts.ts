@@ -16,7 +16,10 @@ export interface StatusFacts extends DirectReports {
   readonly members: readonly Pick<MemberStatus, "name" | "role" | "errors" | "storeId" | "etcdUrl">[];
   /** Undefined without a quorum. */
   readonly api:
-    | Pick<ApiStatus, "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "droppedRotation" | "manifests">
+    | Pick<
+        ApiStatus,
+        "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "droppedRotation" | "manifests" | "volumeProblems"
+      >
     | undefined;
   readonly backups: ScheduleReport | undefined;
   readonly virtualIp?: VirtualIpStatus | undefined;
@@ -50,6 +53,7 @@ export interface StatusProblem {
     | "nodeNotReady"
     | "podsWaiting"
     | "nodeUnfenceable"
+    | "volumeMissing"
     | "rolloutFailed"
     | "rolloutStuck"
     | "rotationHeld"

@@ -23,6 +23,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...hostsOf(facts).flatMap(hostProblems),
     ...nodeProblems(facts),
     ...failoverProblems(facts.api?.nodes ?? []),
+    ...(facts.api?.volumeProblems ?? []),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),
     ...lifecycleProblems(facts),

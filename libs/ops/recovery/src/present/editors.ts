@@ -5,6 +5,7 @@ import type { Keyring } from "@triarch/host-plan";
 import { mergeLedgers, readLedger } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { bundledLedger, encryptionConfiguration, readManifest } from "../bundle.ts";
+import { withdrawDirectoryRequests } from "../directory-requests.ts";
 import { recordedPolicy } from "../recovery-files.ts";
 import type { RowEditor } from "../row-edits.ts";
 import type { OpenContext } from "../snapshot-file.ts";
@@ -50,5 +51,6 @@ export async function presentEditors(
   return [
     keepPolicy({ found, isWanted: options.schedule !== false, continuesCluster: clusterId !== undefined }),
     keepAccess((end ?? own)?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
+    withdrawDirectoryRequests,
   ];
 }

@@ -4,6 +4,7 @@ import { messageOf } from "@triarch/base";
 import { expect } from "../violation.ts";
 import { scheduleCommand } from "./backups.ts";
 import { lastLines, type Host } from "./host.ts";
+import { giveUpVolume } from "./lost-volumes.ts";
 import type { Site } from "./site.ts";
 import { commandsIn, type Problem, type Status } from "./status.ts";
 
@@ -47,11 +48,13 @@ async function revive(site: Site, host: Host): Promise<void> {
   host.launch(...flags.map((flag) => values.get(flag) ?? flag));
 }
 
-async function follow(site: Site, { code, remedy = "" }: Problem): Promise<void> {
+async function follow(site: Site, problem: Problem): Promise<void> {
+  const { code, remedy = "" } = problem;
   const { server, model } = site;
   const [command = []] = commandsIn(remedy);
   if (["maintenance", "upgradeFailed", "rotationHeld", "replacedKeyOpensBackups"].includes(code))
     await server.triarch(...command);
+  if (code === "volumeMissing") await giveUpVolume(site, problem);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
   if (code === "recoveryKeyNotExported") await exportKey(site, command, remedy);
   const [, node] = /`kubectl delete node (s\d+)` if it is gone/.exec(remedy) ?? [];

@@ -24,6 +24,8 @@ export interface Model {
   readonly settings: Map<string, string>;
   /** By a description of their holder. */
   readonly revoked: Map<string, Credentials>;
+  /** By claim: the pod that ran when its directory was lost, and whether the operator has given up its data. */
+  readonly lostVolumes: Map<string, { readonly podUid: string; readonly isAccepted: boolean }>;
   /** The key files that the operator keeps off the servers. */
   readonly keys: Map<"recovery" | "schedule", string>;
   /** The files of the recovery keys that were replaced, and the last round in which that was attempted. */
@@ -59,6 +61,7 @@ export class Site implements Surroundings {
       checkpoints: [],
       settings: new Map(),
       revoked: new Map(),
+      lostVolumes: new Map(),
       keys: new Map(),
       retiredKeys: [],
     };

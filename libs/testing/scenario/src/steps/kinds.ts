@@ -5,6 +5,7 @@ import { diskImages } from "./disk-images.ts";
 import { files } from "./files.ts";
 import { inspection } from "./inspection.ts";
 import { lostMachine } from "./lost-machine.ts";
+import { lostVolume } from "./lost-volume.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { pools } from "./pools.ts";
@@ -23,6 +24,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
     ...files,
     ...inspection,
     ...lostMachine,
+    ...lostVolume,
     ...membership,
     ...misuse,
     ...recoveryKeys,

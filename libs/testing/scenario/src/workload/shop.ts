@@ -14,7 +14,7 @@ export async function deployShop(site: Site): Promise<void> {
   const pod = {
     nodeSelector: { "kubernetes.io/hostname": agent.name },
     terminationGracePeriodSeconds: 0,
-    containers: [{ name: "db", image: "db" }],
+    containers: [{ name: "db", image: "db", volumeMounts: [{ name: "data", mountPath: "/data" }] }],
   };
   const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
   const spec = {
@@ -27,7 +27,15 @@ export async function deployShop(site: Site): Promise<void> {
   };
   await server.ensure("/api/v1/namespaces", { metadata: { name: "shop" } });
   await server.ensure(setsPath, { metadata: { name: "db" }, spec });
-  for (const name of claims) await agent.machine.write(await fileOf(site, name), name);
+  for (const name of claims) await fillVolume(site, name);
+}
+
+export async function fillVolume(site: Site, claim: string): Promise<void> {
+  await site.agent.machine.write(await fileOf(site, claim), claim);
+}
+
+export function podPathOf(claim: string): string {
+  return `${shopPath}/pods/${claim.slice("data-".length)}`;
 }
 
 export async function checkShop(site: Site): Promise<void> {
@@ -43,7 +51,7 @@ export async function checkShop(site: Site): Promise<void> {
   });
 }
 
-async function fileOf({ server }: Site, name: string): Promise<string> {
+export async function fileOf({ server }: Site, name: string): Promise<string> {
   const claim = await server.api<{ spec: { volumeName?: string } }>(
     "GET",
     `${shopPath}/persistentvolumeclaims/${name}`,

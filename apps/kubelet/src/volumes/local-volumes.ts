@@ -1,0 +1,135 @@
+// The directories of this node's local-path volumes. One is created only on evidence that its volume holds no data; see
+// volume-directory.ts in @triarch/apimachinery. Otherwise its pods wait until it is back.
+import { dirname, join } from "node:path";
+import {
+  acceptEmptyCommand,
+  directoryStateOf,
+  localPath,
+  localPathNode,
+  parseTime,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
+import { confinedNames, serialQueue } from "@triarch/base";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { Platform } from "@triarch/platform";
+import { ConfigError } from "../containers/config-source.ts";
+import type { NodeDirectories } from "./node-directories.ts";
+
+export interface LocalVolumesOptions {
+  readonly client: Pick<KubeClient, "get">;
+  readonly nodeName: string;
+  readonly directories: Pick<NodeDirectories, "localPath" | "deletedVolumes">;
+  readonly isHollow: boolean;
+}
+
+/** For the provisioner to withdraw a request: about 6 s in all. The pod's set-up is repeated after that. */
+const withdrawalDelaysMs = [25, 50, 100, 200, 400, 800, 1_600, 3_200];
+/** With more, no volume counts as unused. */
+const maybeUsedMax = 10_000;
+
+export class LocalVolumes {
+  readonly #platform: Platform;
+  readonly #options: LocalVolumesOptions;
+  readonly #startedAtMs: number;
+  readonly #serially = serialQueue();
+  /** The uids of the volumes without a state that existed at the start, or whose directory has been seen since. */
+  readonly #maybeUsed = new Set<string>();
+  #hasListed = false;
+  #onNews: () => void = () => undefined;
+
+  constructor(platform: Platform, options: LocalVolumesOptions) {
+    this.#platform = platform;
+    this.#options = options;
+    this.#startedAtMs = platform.clock.nowMs();
+  }
+
+  /** @param existing the node's volumes in the first list. @param onNews called when the Node's report may be outdated */
+  follow(existing: readonly PersistentVolume[], onNews: () => void): void {
+    for (const volume of existing) this.#noteUse(volume);
+    this.#hasListed = true;
+    this.#onNews = onNews;
+  }
+
+  /** Brings back a deleted directory, or creates one that may be created. */
+  inspect(volume: PersistentVolume): Promise<"found" | "missing"> {
+    return this.#serially(async () => {
+      if (!(await this.#options.directories.deletedVolumes.restore(volume))) {
+        if (!(await this.#mayCreate(volume))) return "missing";
+        await this.#create(this.#pathOf(volume));
+      }
+      this.#noteUse(volume);
+      return "found";
+    });
+  }
+
+  /** @returns the directory, once a pod may write to it. @throws ConfigError while it is missing */
+  async require(given: PersistentVolume, signal: AbortSignal): Promise<string> {
+    const path = this.#pathOf(given);
+    let volume = given;
+    for (const delayMs of withdrawalDelaysMs) {
+      if ((await this.inspect(volume)) === "missing") {
+        this.#onNews();
+        const remedy = `bring it back, or run \`${acceptEmptyCommand(volume, "directory")}\` to start without its data`;
+        throw new ConfigError(`the directory of the claim, ${path}, is missing; ${remedy}`);
+      }
+      if (directoryStateOf(volume) !== "requested") return path;
+      await this.#platform.timers.sleep(delayMs, { signal });
+      volume = await this.#read(volume);
+    }
+    throw new ConfigError(`the controller manager has not yet recorded the new directory ${path}`);
+  }
+
+  /** Whether the path is a volume's directory, and does not exist. */
+  isLost(path: string): boolean {
+    return dirname(path) === this.#options.directories.localPath && !this.#platform.files.existsSync(path);
+  }
+
+  async #mayCreate(volume: PersistentVolume): Promise<boolean> {
+    const state = directoryStateOf(volume);
+    if (state === "expected" || (state === undefined && !this.#isUnused(volume))) return false;
+    // A cache can still show a request that has been served.
+    const current = await this.#read(volume);
+    const isSame = current.metadata?.uid === volume.metadata?.uid && directoryStateOf(current) === state;
+    return isSame && localPathNode(current) === this.#options.nodeName;
+  }
+
+  /**
+   * A provisioner of an earlier release, as during an upgrade, makes no request. Its volume is empty if it was made for
+   * its present claim while this kubelet ran, and has had no directory since. Earlier hollow kubelets stored nothing.
+   */
+  #isUnused({ metadata = {}, spec }: PersistentVolume): boolean {
+    const { name, uid = "", creationTimestamp = "", annotations } = metadata;
+    if (annotations?.[localPath.restoreAnnotation] !== undefined) return false;
+    if (this.#options.isHollow) return true;
+    const isNew = name === `pvc-${spec?.claimRef?.uid}` && (parseTime(creationTimestamp) ?? 0) >= this.#startedAtMs;
+    return isNew && this.#hasListed && this.#maybeUsed.size < maybeUsedMax && !this.#maybeUsed.has(uid);
+  }
+
+  #noteUse(volume: PersistentVolume): void {
+    if (directoryStateOf(volume) === undefined && this.#maybeUsed.size < maybeUsedMax)
+      this.#maybeUsed.add(volume.metadata?.uid ?? "");
+  }
+
+  /** It appears with its mode, and is on disk before it is reported: after that, nothing would create it again. */
+  async #create(path: string): Promise<void> {
+    const { files } = this.#platform;
+    const root = dirname(path);
+    const staged = join(root, ".new");
+    await files.mkdir(staged, { recursive: true });
+    await files.chmod(staged, 0o777);
+    await files.rename(staged, path);
+    for (const folder of [root, dirname(root)]) {
+      await using handle = await files.open(folder, "r");
+      await handle.sync();
+    }
+  }
+
+  #read({ metadata: { name = "" } = {} }: PersistentVolume): Promise<PersistentVolume> {
+    return this.#options.client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name });
+  }
+
+  /** Found by name, so that the data directory can move. */
+  #pathOf({ metadata: { name = "" } = {} }: PersistentVolume): string {
+    return confinedNames(this.#options.directories.localPath, name);
+  }
+}

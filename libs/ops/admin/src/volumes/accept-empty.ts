@@ -1,0 +1,124 @@
+// `triarch volume accept-empty`: requests an empty directory for a claim whose data is missing, and waits for it.
+import { hasStatus, type ClusterConnection } from "@triarch/access";
+import {
+  directoryStateOf,
+  isReservedFor,
+  localPathNode,
+  missingPartOf,
+  timeText,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+} from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { durationText, OperationError, usageError } from "@triarch/operation";
+import { planAcceptance, type AcceptancePlan } from "./acceptance-plan.ts";
+
+export interface AcceptEmptyOptions {
+  /** Default: the volume's own. */
+  readonly node?: string | undefined;
+  /** How long to wait for the directory. The request stays afterwards. */
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface AcceptEmptyOutcome {
+  readonly node: string;
+  /** Set if an earlier call did the work, and nothing has been missing since. */
+  readonly earlierAt?: string;
+}
+
+const requestTimeoutMs = 10_000;
+const pollMs = 250;
+/** The provisioner may write to the volume at the same time. */
+const attemptsMax = 5;
+
+/**
+ * It deletes no data: a directory that exists is used as it is, and one on a former node stays there.
+ * @param claim `NAMESPACE/NAME`
+ * @throws OperationError "rejected", with nothing changed, unless the claim's directory or node is known to be missing
+ */
+export async function acceptEmptyVolume(
+  cluster: ClusterConnection,
+  claim: string,
+  { node: wanted, timeoutMs, signal }: AcceptEmptyOptions,
+): Promise<AcceptEmptyOutcome> {
+  const { clock, timers } = cluster.platform;
+  const client = await cluster.connect("triarch-volume", requestTimeoutMs);
+  try {
+    const { plan, targetName } = await request(client, claim, { wanted, now: timeText(clock.nowMs()) });
+    if (plan.kind === "done") return { node: targetName, earlierAt: plan.acceptedAt };
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    while (!(await hasDirectory(client, claim))) {
+      if (clock.monotonicMs() > deadlineMs) {
+        const message = `${targetName} has not created the directory after ${durationText(timeoutMs)}`;
+        throw new OperationError("timeout", message, {
+          remedy: "see `triarch status`, and repeat the command to wait",
+        });
+      }
+      await timers.sleep(pollMs, { signal });
+    }
+    return { node: targetName };
+  } finally {
+    await client.close();
+  }
+}
+
+async function request(
+  client: KubeClient,
+  claim: string,
+  { wanted, now }: { readonly wanted: string | undefined; readonly now: string },
+): Promise<{ readonly plan: AcceptancePlan; readonly targetName: string }> {
+  for (let attempt = 1; ; attempt++) {
+    const { volume, nodeName, node } = await readVolume(client, claim);
+    const targetName = wanted ?? nodeName;
+    const plan = planAcceptance({ volume, node, target: await findNode(client, targetName), targetName, now });
+    try {
+      if (plan.kind === "request") await client.update(resourceRefs.persistentVolumes, plan.volume);
+      return { plan, targetName };
+    } catch (cause) {
+      if (hasStatus(cause, 422)) {
+        const remedy = "run `triarch upgrade` first, if a server runs an earlier release";
+        throw new OperationError("rejected", `the API server does not let the volume move`, { remedy, cause });
+      }
+      if (!hasStatus(cause, 409) || attempt === attemptsMax) throw cause;
+    }
+  }
+}
+
+async function hasDirectory(client: KubeClient, claim: string): Promise<boolean> {
+  const { volume, node } = await readVolume(client, claim);
+  return directoryStateOf(volume) === "expected" && missingPartOf(volume, node) === undefined;
+}
+
+async function readVolume(client: KubeClient, claimKey: string) {
+  const [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(claimKey) ?? [];
+  if (namespace === undefined || name === undefined) throw usageError(`"${claimKey}" is not NAMESPACE/CLAIM`);
+  const remedy = `see \`kubectl -n ${namespace} get pvc\``;
+  const claim = await client
+    .get<PersistentVolumeClaim>(resourceRefs.persistentVolumeClaims, { namespace, name })
+    .catch(ignoreNotFound);
+  if (claim === undefined) throw new OperationError("notFound", `there is no claim ${claimKey}`, { remedy });
+  const { volumeName = "" } = claim.spec ?? {};
+  const volume =
+    volumeName === ""
+      ? undefined
+      : await client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name: volumeName }).catch(ignoreNotFound);
+  // A tenant can name any volume in a claim. Only the volume's own reference proves that they are bound.
+  if (volume === undefined || !isReservedFor(volume, claim))
+    throw new OperationError("rejected", `claim ${claimKey} is not bound to a volume`, { remedy });
+  const nodeName = localPathNode(volume);
+  if (nodeName === undefined) {
+    const message = `claim ${claimKey} has no local-path volume`;
+    throw new OperationError("rejected", message, { remedy: "use the tools of its storage driver" });
+  }
+  return { volume, nodeName, node: await findNode(client, nodeName) };
+}
+
+async function findNode(client: KubeClient, name: string): Promise<Node | undefined> {
+  return name === "" ? undefined : client.get<Node>(resourceRefs.nodes, { name }).catch(ignoreNotFound);
+}
+
+function ignoreNotFound(error: unknown): undefined {
+  if (!hasStatus(error, 404)) throw error;
+}

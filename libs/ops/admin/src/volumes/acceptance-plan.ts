@@ -1,0 +1,89 @@
+// Decides whether a claim may get an empty volume, and where. Pure.
+import {
+  acceptEmptyCommand,
+  awaitsAcceptedDirectory,
+  checksDirectories,
+  localPathNode,
+  missingPartOf,
+  placeOnNode,
+  volumeAnnotations,
+  volumeDirectory,
+  type Node,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
+import { OperationError } from "@triarch/operation";
+
+export interface AcceptanceFacts {
+  readonly volume: PersistentVolume;
+  /** The volume's node, and the one that is to have the empty directory. Undefined: there is no such Node. */
+  readonly node: Node | undefined;
+  readonly target: Node | undefined;
+  readonly targetName: string;
+  readonly now: string;
+}
+
+export type AcceptancePlan =
+  /** One conditional write holds the whole decision, so an interruption leaves nothing half done. */
+  | { readonly kind: "request"; readonly volume: PersistentVolume }
+  | { readonly kind: "pending" }
+  | { readonly kind: "done"; readonly acceptedAt: string };
+
+/** @throws OperationError unless the data is known to be missing, and the target can take the volume */
+export function planAcceptance(facts: AcceptanceFacts): AcceptancePlan {
+  const { volume, node, targetName } = facts;
+  const isInPlace = node !== undefined && localPathNode(volume) === targetName;
+  const isPending = awaitsAcceptedDirectory(volume);
+  if (isPending && isInPlace) return { kind: "pending" };
+  if (isPending || missingPartOf(volume, node) !== undefined)
+    return { kind: "request", volume: requestedOn(usableTarget(facts), facts) };
+  const acceptedAt = volume.metadata?.annotations?.[volumeDirectory.acceptedAnnotation];
+  if (acceptedAt !== undefined && isInPlace && isReady(node)) return { kind: "done", acceptedAt };
+  throw nothingMissing(volume, node ?? {});
+}
+
+function nothingMissing(volume: PersistentVolume, node: Node): OperationError {
+  const name = localPathNode(volume);
+  if (!isReady(node)) {
+    const remedy = `bring it back, or run \`kubectl delete node ${name}\` if it is gone for good, and then \`${acceptEmptyCommand(volume, "node")}\``;
+    return new OperationError("rejected", `node ${name} is not ready, and may still have the claim's data`, { remedy });
+  }
+  if (!checksDirectories(node)) return earlierRelease(name);
+  return new OperationError(
+    "rejected",
+    `node ${name} reports no missing directory for the claim; nothing was changed`,
+    {
+      remedy: "`triarch status` names the claims that lack their data",
+    },
+  );
+}
+
+function usableTarget({ volume, target, targetName }: AcceptanceFacts): Node {
+  const remedy = `choose one from \`kubectl get nodes\`, and run \`${acceptEmptyCommand(volume, "node")}\``;
+  if (target === undefined) throw new OperationError("notFound", `there is no node ${targetName}`, { remedy });
+  if (!isReady(target)) throw new OperationError("rejected", `node ${targetName} is not ready`, { remedy });
+  if (!checksDirectories(target)) throw earlierRelease(targetName);
+  return target;
+}
+
+function earlierRelease(name: string | undefined): OperationError {
+  return new OperationError("rejected", `node ${name} runs an earlier release, which does not check its volumes`, {
+    remedy: "run `triarch upgrade` first",
+  });
+}
+
+function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts): PersistentVolume {
+  const { metadata = {}, spec = {} } = volume;
+  const { path, nodeAffinity } = placeOnNode(target, metadata.name ?? "");
+  const annotations = {
+    ...metadata.annotations,
+    [volumeAnnotations.selectedNode]: targetName,
+    [volumeDirectory.stateAnnotation]: "requested",
+    [volumeDirectory.acceptedAnnotation]: now,
+  };
+  const source = spec.hostPath === undefined ? { local: { path } } : { hostPath: { ...spec.hostPath, path } };
+  return { ...volume, metadata: { ...metadata, annotations }, spec: { ...spec, ...source, nodeAffinity } };
+}
+
+function isReady({ status }: Node): boolean {
+  return status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true;
+}
