@@ -264,6 +264,20 @@ t.test("a bucket is proven by itself, when the directory went back with the stor
   await machine.stop();
 });
 
+t.test("a compaction that overtakes the recorder is a gap, and starts a history", { timeout }, async (t) => {
+  const site = await setUp(t, {}, { bufferBytesMax: 0 });
+  const { machine, first, directory } = site;
+  renameSync(directory, `${directory}.away`);
+  await machine.put("waiting", 5);
+  await until(async () => (await machine.records()).destinations[0]?.error !== undefined);
+  await machine.server.compact({ revision: await machine.put("compacted", 20), physical: true });
+  renameSync(`${directory}.away`, directory);
+  t.match(await machine.history(first.id), { origin: { parent: first.id, cause: "unproven" } });
+  t.match((await machine.records()).gap, { location: directory });
+  t.equal((await site.latest()).length, 25);
+  await machine.stop();
+});
+
 t.test("a leader replaces a history of 0.4.0, whose files name no predecessor", { timeout }, async (t) => {
   const site = await setUp(t);
   const { machine, first } = site;

@@ -58,7 +58,7 @@ export class BackupController {
   #policy: { readonly revision: number; readonly schedule: SnapshotSchedule | undefined } | undefined;
   #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
   /** The key of a session that a compaction has overtaken, until the next one is open. */
-  #overtaken: string | undefined;
+  #gapIn: string | undefined;
   #bootstrappedAtMs: number | undefined;
   #reconciling: Promise<void> | undefined;
   #keys: { readonly schedule: SnapshotSchedule; readonly atMs: number; readonly version: string } | undefined;
@@ -127,7 +127,8 @@ export class BackupController {
     this.records.flush();
     this.#review.tick();
     const wanted = schedule && (await this.#wanted(schedule, policyRevision));
-    if (this.#open?.key !== wanted?.key || this.#overtaken === wanted?.key) await this.#closeSession();
+    if (this.#open?.session.isOvertaken === true) this.#gapIn = this.#open.key;
+    if (this.#open?.key !== wanted?.key || this.#open?.session.isOvertaken === true) await this.#closeSession();
     if (this.#failed?.key !== wanted?.key) this.#failed = undefined;
     if (wanted !== undefined && this.#open === undefined && clock.monotonicMs() >= (this.#failed?.retryAtMs ?? 0))
       await this.#openSession(wanted);
@@ -237,14 +238,12 @@ export class BackupController {
         transfers: new TransferThread(this.#platform),
         records: this.records,
       };
-      const hasGap = this.#overtaken === key;
       const session = await Session.open(this.#platform, context, {
-        hasGap,
+        hasGap: this.#gapIn === key,
         onPolicyChange: () => this.#tick(),
-        onCompacted: () => (this.#overtaken = key),
       });
       this.#open = { key, guard, session };
-      [this.#failed, this.#overtaken] = [undefined, undefined];
+      [this.#failed, this.#gapIn] = [undefined, undefined];
     } catch (error) {
       // Neither is a failure of the directory. The next tick continues.
       if (this.#histories.hasEnded || error instanceof QuorumError) return;

@@ -139,12 +139,16 @@ export class DestinationWatch {
     const { series, store } = this.#context;
     const unchecked = this.#unchecked;
     const [[snapshot], segment] = [unchecked.snapshots(series), tipSegment(unchecked.segments(series))];
-    const notice = unchecked.notices(series).find(({ number }) => number > 0);
+    // Older files may have been put back from a copy, so only the newest of each kind tells of a writer.
+    const { catalog } = this.#destination;
+    const highest = Math.max(1, ...catalog.notices(series).map(({ number }) => number));
+    const notice = unchecked.notices(series).find(({ number }) => number >= highest);
+    const isNewest = catalog.snapshots(series).every(({ atMs }) => atMs <= (snapshot?.atMs ?? 0));
     if ((snapshot ?? segment ?? notice) !== undefined) {
       await lineage.catchUp();
       for (const file of [snapshot, segment]) if (file !== undefined) await this.#check(lineage, file);
       // Only a leader writes these, so their writer is a clone.
-      const foreign = notice ?? (this.#context.continuous.directory ? undefined : snapshot);
+      const foreign = notice ?? (isNewest && !this.#context.continuous.directory ? snapshot : undefined);
       if (foreign !== undefined && leads(store))
         this.end({ cause: "diverged", detail: `a copy of this cluster has written ${this.#locationOf(foreign)}` });
     }

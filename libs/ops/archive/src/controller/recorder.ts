@@ -25,13 +25,13 @@ export interface RecorderEvents {
   /** The directory's catalog has changed. */
   readonly onWritten: () => void;
   readonly onPolicyChange: () => void;
-  /** The next change has been compacted, so this recorder takes no more. */
-  readonly onCompacted: () => void;
 }
 
 export class Recorder {
   /** Why the last write failed, until one succeeds. */
   error: string | undefined;
+  /** The next change has been compacted, so this recorder takes no more. */
+  isOvertaken = false;
   readonly #context: SeriesContext;
   readonly #events: RecorderEvents;
   readonly #buffer: ChangeBuffer;
@@ -57,7 +57,7 @@ export class Recorder {
     lineage?.follow(() => this.#buffer.position);
     this.#watch = store.watch(start.revision + 1, {
       onEvents: (changes) => this.#take(changes),
-      onCompacted: () => queueMicrotask(events.onCompacted),
+      onCompacted: () => (this.isOvertaken = true),
     });
   }
 

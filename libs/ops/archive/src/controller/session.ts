@@ -22,12 +22,6 @@ const reportAfterMs = 3_000;
 type ChainState = "whole" | "broken" | "long";
 type DestinationState = Omit<DestinationRecord, "series" | "member" | "failingSinceMs">;
 
-export interface SessionEvents {
-  readonly onPolicyChange: () => void;
-  /** Changes were compacted before they were archived. The session must be replaced. */
-  readonly onCompacted: () => void;
-}
-
 export class Session {
   readonly #context: SeriesContext;
   readonly #watch: DestinationWatch;
@@ -48,7 +42,7 @@ export class Session {
   static async open(
     platform: Platform,
     context: SeriesContext,
-    { hasGap, ...events }: SessionEvents & { readonly hasGap: boolean },
+    { hasGap, onPolicyChange }: { readonly hasGap: boolean; readonly onPolicyChange: () => void },
   ): Promise<Session> {
     const { directory, continuous } = context;
     const watch = new DestinationWatch(context, {
@@ -62,14 +56,14 @@ export class Session {
       ? await findChainStart(context, watch, hasGap ? "unknown" : ancestry)
       : undefined;
     await watch.review();
-    return new Session(platform, context, { watch, start }, events);
+    return new Session(platform, context, { watch, start }, onPolicyChange);
   }
 
   private constructor(
     platform: Platform,
     context: SeriesContext,
     { watch, start }: { readonly watch: DestinationWatch; readonly start: ChainStart | undefined },
-    events: SessionEvents,
+    onPolicyChange: () => void,
   ) {
     this.#context = context;
     this.#watch = watch;
@@ -79,7 +73,7 @@ export class Session {
       this.#chain = undefined;
       this.#uploader?.segmentsChanged();
     };
-    this.#recorder = start && new Recorder(context, start, { ...events, onWritten });
+    this.#recorder = start && new Recorder(context, start, { onWritten, onPolicyChange });
     this.#snapshotter = new Snapshotter(platform, context, {
       isNeeded: () => this.#chainState() !== "whole" || this.#uploader?.needsSnapshot === true,
       onTaken: (name) => this.#afterSnapshot(name),
@@ -92,6 +86,11 @@ export class Session {
     if (this.#recorder === undefined) return undefined;
     const unwrittenMs = clock.monotonicMs() - (this.#recorder.waitingSinceMs ?? Infinity);
     return Math.max(0, unwrittenMs, clock.nowMs() - (this.#uploader?.waitingSinceMs ?? Infinity));
+  }
+
+  /** Changes were compacted before they were archived, so the session must be replaced. */
+  get isOvertaken(): boolean {
+    return this.#recorder?.isOvertaken === true;
   }
 
   get isFailing(): boolean {
@@ -145,7 +144,7 @@ export class Session {
     const snapshotError = leads(store) ? undefined : this.#snapshotter.error;
     const error = this.#audit.error ?? this.#recorder?.error ?? this.#recovery.error ?? snapshotError;
     const hasKeys = this.#recovery.files?.every(({ name }) => directory.catalog.has(name)) === true;
-    const isRestorable = this.#recorder !== undefined && this.#chainState() !== "broken" && hasKeys;
+    const isRestorable = this.#recorder?.isOvertaken === false && this.#chainState() !== "broken" && hasKeys;
     const restorableFromMs = isRestorable ? this.#audit.restorableFromMs : undefined;
     return { location: directory.path, restorableFromMs, error, ...this.#watch.neighbours };
   }
