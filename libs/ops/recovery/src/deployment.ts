@@ -1,6 +1,6 @@
 // What differs, for a recovery, between the directory of a local cluster and that of an installed server.
 import { serversOf } from "@triarch/access";
-import type { DirectoryOf } from "@triarch/host-files";
+import { ownEndpoint, type DirectoryOf } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { localTarget, serverTarget, type Target } from "./target.ts";
@@ -8,6 +8,8 @@ import { localTarget, serverTarget, type Target } from "./target.ts";
 export interface Deployment {
   /** As the directory lists them. The store may know more. */
   readonly servers: readonly ServerEndpoint[];
+  /** A standby on this machine. That list has only voters, but its store may be the best that is left. */
+  readonly standby?: ServerEndpoint | undefined;
   /** The folder of each store on this machine, by its member's name. */
   readonly stores: ReadonlyMap<string, string>;
   /** Whether learners join a rebuilt store by themselves. */
@@ -32,6 +34,7 @@ function localDeployment({ spec, paths }: DirectoryOf<"local">): Deployment {
 function installedDeployment({ spec, paths }: DirectoryOf<"server">): Deployment {
   return {
     servers: spec.servers,
+    standby: spec.learner === true ? ownEndpoint(spec) : undefined,
     stores: new Map([[spec.name, paths.store]]),
     learnersRejoin: true,
     target: (platform, servers) => serverTarget(platform, spec, { ...spec, servers }),

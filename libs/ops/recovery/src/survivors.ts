@@ -44,9 +44,10 @@ export async function surveyMembers(
   access: AdminAccess,
   scratchDir: string,
 ): Promise<Survey> {
-  const { stores } = deploymentOf(directory);
+  const { stores, standby } = deploymentOf(directory);
   const found: (Survivor | LostMember)[] = [];
   let { servers } = access;
+  if (standby !== undefined && !servers.some(({ name }) => name === standby.name)) servers = [...servers, standby];
   // Each survivor may name further members.
   while (found.length < Math.min(servers.length, surveyedMax)) {
     const unvisited = servers.slice(found.length);
