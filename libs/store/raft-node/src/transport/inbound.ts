@@ -198,7 +198,9 @@ export class InboundServer {
     const lostLog = refusal === "" && hello.fresh === true && this.#options.hasStarted(hello.memberId);
     if (lostLog) refusal = lostLogMessage(hello.memberId);
     const history = refusal === "" ? this.#options.history?.summaryFor(hello.memberId) : undefined;
-    if (refusal === "" && (hello.kind === "control" || hello.kind === "bulk"))
+    // A member without a log leaves the verdict to the dialer, which knows whether it ever had one.
+    const isCompared = (hello.kind === "control" || hello.kind === "bulk") && !this.#options.isFresh();
+    if (refusal === "" && isCompared)
       refusal = this.#options.history?.rejectionReason(hello.memberId, hello.history) ?? "";
     if (refusal === "" && hello.kind === "snapshot" && this.#spool !== undefined)
       refusal = "another snapshot is arriving";
