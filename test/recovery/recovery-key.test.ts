@@ -167,8 +167,8 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
   });
 
   await step("a key that was replaced opens nothing that is written afterwards", async (t) => {
-    const checkReplacement = async (backups: string, former: string, current: string) => {
-      const [source, name] = [`${backups} --latest`, `after-${former}`];
+    const checkReplacement = async (backups: string, former: string, current: string, name = `after-${former}`) => {
+      const source = `${backups} --latest`;
       await server.kubectl("create", "secret", "generic", name, "--from-literal=password=swordfish");
       await until(name, patienceMs, async () => (await readsSecret(source, name, current)) || undefined, 500);
       t.notOk(await readsSecret(source, name, former), `${former} in ${backups}`);
@@ -181,7 +181,11 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
     const earlier = `share --to-time ${new Date().toISOString()}`;
     t.match(await run("recovery-key export both --new"), "also holds the former key");
     await checkReplacement("share", "kept", "both");
-    t.ok(await readsSecret(earlier, "db", "both"), "older backups stay restorable");
+    await server.stop();
+    await run(`snapshot restore ${earlier} --key-file kept`);
+    await server.start("server");
+    t.equal(await password(), "swordfish", "older backups stay restorable");
+    await checkReplacement("share", "kept", "both", "after-restore");
     await run("snapshot save bundle --bundle --key-file both");
     t.same([await readsSecret("bundle", "db", "both"), await readsSecret("bundle", "db", "kept")], [true, false]);
     const [current] = /age1\w+/.exec(await readFile(file("both"), "utf8")) ?? [];
