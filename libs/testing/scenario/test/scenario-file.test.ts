@@ -2,7 +2,7 @@ import t from "tap";
 import { formatScenario, generateScenario, parseScenarioFile } from "../src/index.ts";
 import { conflict, stepKinds } from "../src/steps/kinds.ts";
 
-const scenarios = Array.from({ length: 2_000 }, (_, seed) => generateScenario(seed, 5));
+const scenarios = Array.from({ length: 6_000 }, (_, seed) => generateScenario(seed, 5));
 
 t.test("a seed gives the same scenario, also from its file and with more rounds", async (t) => {
   for (const [seed, scenario] of scenarios.slice(0, 100).entries()) {
