@@ -28,6 +28,8 @@ export class Leader {
   standbys: string[] = [];
   /** Members that do not report. */
   silent: string[] = [];
+  /** What a member reports in place of the usual. */
+  readonly reported = new Map<string, Partial<HostReport>>();
   keyring: Keyring = emptyKeyring;
   ledger: readonly LedgerEntry[] = [];
   readonly #settings: Topology["settings"];
@@ -47,7 +49,7 @@ export class Leader {
   async run(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       const members = [...this.voters, ...this.standbys];
-      const [own, ...peers] = members.filter((name) => !this.silent.includes(name)).map((name) => this.#report(name));
+      const [own, ...peers] = members.filter((name) => !this.silent.includes(name)).map((name) => this.report(name));
       await this.#objects.sync(this.#quorum(), { own: [own!], peers });
       await nextTurn(); // For the work that runs beside the passes.
       this.clock.advance(1_000);
@@ -74,7 +76,7 @@ export class Leader {
     };
   }
 
-  #report(name: string): HostReport {
+  report(name: string): HostReport {
     const isStandby = this.standbys.includes(name);
     return {
       name,
@@ -98,6 +100,7 @@ export class Leader {
       installed: { keyring: keyringDigest(this.keyring), trust: `trust-${this.keyring.serial}` },
       settings: { inEffect: {}, shared: {}, isOnTrial: false, failure: undefined },
       problems: [],
+      ...this.reported.get(name),
     };
   }
 

@@ -1,7 +1,7 @@
 // Gives a standby a vote: in place of a dead voter, to make the number of voters odd, or to spread them over zones.
 // Only a leader with a quorum runs it, and the store exchanges two members in one step, through a joint configuration.
 //
-// Invariants, which test/lifecycle-simulation.test.ts checks:
+// Invariants, which test/lifecycle.test.ts of @triarch/cluster-controllers checks:
 //  H1. No change lowers the number of failures that the cluster tolerates.
 //  H2. A voter is replaced as dead only after it has been down for the whole time, and never while it is excused.
 //  H3. A live voter gives up its vote only after it has recorded that it returns as a standby.

@@ -1,6 +1,6 @@
 // Admits hosts to maintenance, in which an administrator may turn them off at any moment.
 //
-// Invariants, which test/lifecycle-simulation.test.ts checks:
+// Invariants, which test/lifecycle.test.ts of @triarch/cluster-controllers checks:
 //  M1. A voter is admitted only while the ready voters that are not in maintenance are a majority without it.
 //  M2. While a voter is in maintenance, this operation has the turn, so that no other one takes a second voter down.
 import type { OperationProgress } from "../model/operations.ts";

@@ -1,6 +1,6 @@
 // Gives each host its turn to restart on the installed version.
 //
-// Invariants, which test/lifecycle-simulation.test.ts checks:
+// Invariants, which test/lifecycle.test.ts of @triarch/cluster-controllers checks:
 //  U1. A server gets its turn only while every voter is ready, and no other host has one.
 //  U2. Servers restart before agents, and the leader after the other servers.
 //  U3. After a host has failed to return, no other host restarts until the administrator repeats the command,
