@@ -69,7 +69,9 @@ jobs:
         if: always()
         with:
           name: junit-long-${{ matrix.shard }}
-          path: .test-results/junit.xml
+          path: |
+            .test-results/junit.xml
+            .test-results/findings/
           include-hidden-files: true
 
   packages:
