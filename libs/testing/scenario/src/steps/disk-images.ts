@@ -1,5 +1,5 @@
 // What the owners of virtual machines do with images of their disks. A backup disk and the bucket are not part of an image.
-import { lastLines, type Host } from "../site/host.ts";
+import { lastLines, patienceSeconds, type Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { demand, expect } from "../violation.ts";
 import { accident, type Context } from "./step-kind.ts";
@@ -10,7 +10,6 @@ const replicationSeconds = 1;
 const staggerSeconds = 12;
 /** Within this time of their start, servers have found each other, and have stopped if they must. */
 const verdictSeconds = 20;
-const rejoinSeconds = 60;
 const stoppedLine = /the store of \S+ (was reverted|has another history)/;
 
 export const diskImages = {
@@ -92,7 +91,7 @@ async function bootImages(site: Site, hosts: readonly Host[]): Promise<void> {
 /** The server has forgotten its acknowledgements, so it must not stay the member that it was. */
 async function revertOne(site: Site, host: Host): Promise<void> {
   await bootImages(site, [host]);
-  await site.time.within(rejoinSeconds, "no dead end", async () =>
+  await site.time.within(patienceSeconds, "no dead end", async () =>
     expect(host.output.includes("store is kept in"), `${host.name} has not rejoined: ${lastLines(host.output)}`),
   );
 }
