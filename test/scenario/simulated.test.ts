@@ -1,20 +1,29 @@
-// A minute of generated scenarios in the simulated cluster.
+// A minute of scenarios in the simulated cluster. They are written out, because each new step changes what a seed generates.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { generateScenario } from "@triarch/scenario";
+import { parseScenarioFile } from "@triarch/scenario";
 import { runSimulated } from "./run-simulated.ts";
 
 const timeout = 540_000;
-const [repeatedSeed, otherSeed] = [28, 7];
+const repeated = {
+  seed: 28,
+  text: `cluster standby=false workers=false backups=bucket failover=false
+wrong-clock host=holder seconds=5 offset=7200 after=5 & list after=5`,
+};
+const other = {
+  seed: 7,
+  text: `cluster standby=false workers=true backups=disk failover=true
+lost-machine host=agent by=power-cut & schedule to=disk keep=24 encrypted=true every=1h interrupt=1 & config-file after=2`,
+};
 
 t.setTimeout(timeout);
 
 t.test("the promises hold, and a seed gives the same trace whatever has run before it", { timeout }, async (t) => {
-  const jobs = [repeatedSeed, otherSeed, repeatedSeed].map((seed, index) => ({
+  const jobs = [repeated, other, repeated].map(({ seed, text }, index) => ({
     name: `run-${index}-of-seed-${seed}`,
     seed,
-    scenario: generateScenario(seed, 1),
+    scenario: parseScenarioFile(text),
   }));
   const traces: string[] = [];
   for await (const { name, folder, failure, steps } of runSimulated(jobs)) {
