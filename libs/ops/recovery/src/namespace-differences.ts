@@ -19,6 +19,9 @@ const volatilePaths: ReadonlyMap<string | undefined, RegExp> = new Map([
   ["Lease", /^\.spec/],
 ]);
 
+/** A token names its ServiceAccount's UID, so no restore of a namespace can keep it valid. */
+const newTokenNotice = ".data.token is new and the saved one no longer works, so give it to the clients that use it";
+
 /** A difference matters if saved content is lost. Metadata, added fields and what an owner derives do not count. */
 export function differenceOf(item: SavedObject, live: JsonObject | undefined): NamespaceDifference | undefined {
   const isDerived = isControlled(item.object) && !holdsData(item);
@@ -29,6 +32,7 @@ export function differenceOf(item: SavedObject, live: JsonObject | undefined): N
   const changes = changedFields(item, live);
   const paths = changes.map(({ path }) => path);
   if (ownerNames(item.object) !== ownerNames(live)) paths.push(".metadata.ownerReferences");
+  if (hasOtherToken(item, live)) paths.push(newTokenNotice);
   if (paths.length === 0) return undefined;
   const isLoss = ({ path, before }: FieldChange): boolean =>
     before !== undefined && !path.startsWith(".metadata") && !volatilePaths.get(item.resource.kind)?.test(path);
@@ -51,6 +55,12 @@ export function awaitsBinding(item: SavedObject, live: JsonObject): boolean {
 export function awaitsAddress(item: SavedObject, live: JsonObject): boolean {
   const isLoadBalancer = textAt(objectAt(live, "spec"), "type") === "LoadBalancer";
   return isLoadBalancer && savedAddressesOf(item).length > 0 && addressesOf(live).length === 0;
+}
+
+function hasOtherToken({ resource, object }: SavedObject, live: JsonObject): boolean {
+  if (resource.kind !== "Secret" || textAt(object, "type") !== "kubernetes.io/service-account-token") return false;
+  const saved = textAt(objectAt(object, "data"), "token");
+  return saved !== "" && saved !== textAt(objectAt(live, "data"), "token");
 }
 
 function addressDifference(item: SavedObject, live: JsonObject): string | undefined {

@@ -44,6 +44,20 @@ t.test("only lost content matters", async (t) => {
   t.equal(differenceOf(saved("Secret", "password", "database"), undefined)?.matters, true);
 });
 
+t.test("a ServiceAccount's token that was issued again is reported, without its value", async (t) => {
+  const item = saved("Secret", "ci", undefined, {
+    type: "kubernetes.io/service-account-token",
+    data: { token: "b2xk" },
+  });
+  const withToken = (data: JsonObject) => differenceOf(item, { ...item.object, data });
+  t.equal(withToken({ token: "b2xk" }), undefined);
+  for (const data of [{ token: "bmV3" }, {}] as JsonObject[])
+    t.match(withToken(data), {
+      description: /^\.data\.token is new and the saved one no longer works/,
+      matters: false,
+    });
+});
+
 t.test("a volume goes back to its own claim only", async (t) => {
   const own = { namespace: "shop", name: "data", uid: "saved" };
   const volumeOf = (claimRef: ObjectReference, persistentVolumeReclaimPolicy = "Retain") => ({
