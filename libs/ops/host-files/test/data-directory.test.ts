@@ -23,10 +23,14 @@ t.test("each kind of directory is recognised", async (t) => {
   for (const kind of ["local", "agent", "server", "standalone", "member", "foreign"]) t.equal(await kindOf(kind), kind);
   t.same([await kindOf("absent"), await kindOf("mounted")], ["empty", "empty"]);
   await t.rejects(requireDataDirectory(join(root, "agent"), ["server"]), {
+    name: "OperationError",
     failure: { code: "wrongDirectory" },
     remedy: /triarch agent/,
   });
-  await t.rejects(requireDataDirectory(join(root, "absent"), ["server"]), { failure: { code: "noCluster" } });
+  await t.rejects(requireDataDirectory(join(root, "absent"), ["server"]), {
+    name: "OperationError",
+    failure: { code: "noCluster" },
+  });
 });
 
 t.test("a directory that this version cannot use is rejected", async (t) => {
@@ -37,8 +41,15 @@ t.test("a directory that this version cannot use is rejected", async (t) => {
     interrupted: { "host.json": hostJson(), ".restore": { "journal.json": "{}" } },
   });
   for (const name of ["later", "incomplete", "truncated"])
-    await t.rejects(inspectDataDirectory(join(root, name)), { failure: { code: "unknownFormat" } }, name);
-  await t.rejects(inspectDataDirectory(join(root, "interrupted")), { failure: { code: "unfinished" } });
+    await t.rejects(
+      inspectDataDirectory(join(root, name)),
+      { name: "OperationError", failure: { code: "unknownFormat" } },
+      name,
+    );
+  await t.rejects(inspectDataDirectory(join(root, "interrupted")), {
+    name: "OperationError",
+    failure: { code: "unfinished" },
+  });
 });
 
 t.test("the largest local cluster uses no port twice", async (t) => {
@@ -55,7 +66,7 @@ t.test("a store's owner is read back, and a damaged tag is another member's", as
   writeFileSync(join(store, "member/owner.json"), "{");
   t.equal(observeStore(store).tag?.owner, "");
   writeFileSync(join(store, "member/owner.json"), '{"formatVersion":2}');
-  t.throws(() => observeStore(store), { failure: { code: "unknownFormat" } });
+  t.throws(() => observeStore(store), { name: "OperationError", failure: { code: "unknownFormat" } });
 });
 
 t.test("a store is set aside whole, and one behind a link stays on its disk", async (t) => {

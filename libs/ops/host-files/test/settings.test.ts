@@ -58,6 +58,7 @@ t.test("a file that cannot be read names the flag that clears it", async (t) => 
   const folder = t.testdir({ "authz.yaml": "" });
   await t.resolves(requireFiles({ "authorization-config": `${folder}/authz.yaml` }));
   await t.rejects(requireFiles({ "authorization-config": `${folder}/absent` }), {
+    name: "OperationError",
     failure: { code: "unreadable" },
     remedy: /--authorization-config ""/,
   });

@@ -50,7 +50,7 @@ t.test("a name that is invalid or taken changes nothing", async (t) => {
   mkdirSync(paths.member("removed"));
   const codes = { "../m": "usage", "scheduler-x": "usage", w1: "alreadyExists", removed: "alreadyExists" };
   for (const [name, code] of Object.entries(codes))
-    await t.rejects(call("add-master", { name }), { failure: { code } }, name);
+    await t.rejects(call("add-master", { name }), { name: "OperationError", failure: { code } }, name);
   t.equal(machine.spec, before);
 });
 
