@@ -1,4 +1,4 @@
-// Gives a restored object its saved field managers. Whoever creates an object owns all of its fields, so a later
+// Gives a restored object its saved field managers. The creator of an object owns all of its fields, so a later
 // server-side apply would conflict with the restore, and could remove no field. No effects.
 import { isObject, listAt, objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
 import { ownersOf } from "./namespace-plan.ts";
