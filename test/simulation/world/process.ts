@@ -53,7 +53,7 @@ export class SimProcess implements Clock, Timers {
     return {
       cancel: () => {
         live = false;
-        event.cancelled = true;
+        event.cancel();
       },
     };
   }

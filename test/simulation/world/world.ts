@@ -4,9 +4,8 @@
  * involved, so a seed determines the run.
  */
 import { seededRng } from "@triarch/base";
-import type { Rng } from "@triarch/base";
-import { EventQueue } from "./event-queue.ts";
-import type { ScheduledEvent } from "./event-queue.ts";
+import type { Rng, Timer } from "@triarch/base";
+import { EventQueue } from "@triarch/time";
 
 export interface Violation {
   readonly checker: string;
@@ -18,7 +17,6 @@ export class World {
   readonly rng: Rng;
   readonly #queue = new EventQueue();
   readonly #onTrace: ((line: string) => void) | undefined;
-  #nowMs = 0;
   #digest = 0x811c9dc5;
   #violation: Violation | undefined;
   eventCount = 0;
@@ -29,7 +27,7 @@ export class World {
   }
 
   get nowMs(): number {
-    return this.#nowMs;
+    return this.#queue.nowMs;
   }
 
   /** A hash of all trace lines. Two runs of one seed must have the same digest. */
@@ -41,15 +39,14 @@ export class World {
     return this.#violation;
   }
 
-  /** @returns the event, which can be cancelled */
-  after(delayMs: number, run: () => void): ScheduledEvent {
-    return this.#queue.push(this.#nowMs + delayMs, run);
+  after(delayMs: number, run: () => void): Timer {
+    return this.#queue.add(delayMs, run);
   }
 
   /** Records the first violation. The run ends after the current event. */
   violate(checker: string, text: string): void {
     if (this.#violation !== undefined) return;
-    this.#violation = { checker, text, atMs: this.#nowMs };
+    this.#violation = { checker, text, atMs: this.#queue.nowMs };
     this.trace(`VIOLATION ${checker}: ${text}`);
   }
 
@@ -57,8 +54,8 @@ export class World {
   trace(line: string): void {
     let digest = this.#digest;
     for (let i = 0; i < line.length; i++) digest = Math.imul(digest ^ line.charCodeAt(i), 0x01000193);
-    this.#digest = Math.imul(digest ^ Math.round(this.#nowMs * 1000), 0x01000193);
-    this.#onTrace?.(`${this.#nowMs.toFixed(3).padStart(10)} ${line}`);
+    this.#digest = Math.imul(digest ^ Math.round(this.#queue.nowMs * 1000), 0x01000193);
+    this.#onTrace?.(`${this.#queue.nowMs.toFixed(3).padStart(10)} ${line}`);
   }
 
   /**
@@ -71,14 +68,11 @@ export class World {
         try {
           if (this.#violation !== undefined) return resolve(false);
           if (done()) return resolve(true);
-          const event = this.#queue.pop(untilMs);
-          if (event === undefined) {
-            this.#nowMs = untilMs;
+          if (!this.#queue.runNext(untilMs)) {
+            this.#queue.nowMs = untilMs;
             return resolve(false);
           }
-          this.#nowMs = event.atMs;
           this.eventCount += 1;
-          event.run();
         } catch (error) {
           reject(error instanceof Error ? error : new Error(String(error)));
           return;

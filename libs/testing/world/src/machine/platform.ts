@@ -3,10 +3,10 @@ import type { EventEmitter } from "node:events";
 import { Writable } from "node:stream";
 import { format } from "node:util";
 import type { CurrentProcess, Platform, Programs, Thread, ThreadPort } from "@triarch/platform";
+import { platformTimers } from "@triarch/time";
 import { diskPorts } from "../disk/ports.ts";
 import { networkPort } from "../network/ports.ts";
 import type { Task } from "../time/task.ts";
-import { taskTimers } from "../time/timers.ts";
 import { Child, type SpawnOptions } from "./child.ts";
 import { Port } from "./message-port.ts";
 import { operatingSystemOf } from "./operating-system.ts";
@@ -36,7 +36,7 @@ export function threadPlatform(owner: SimulatedProcess, thread: ThreadState): Pl
   const platform: Platform = {
     version: owner.version,
     clock: { nowMs, monotonicMs: () => events.nowMs },
-    timers: taskTimers(task),
+    timers: platformTimers(task),
     random: seededRandom(rng),
     ...diskPorts(computer.fileSystem, task, owner.descriptors, computer.home),
     network: networkPort(computer.stack, task, nowMs, (path) => {

@@ -1,6 +1,6 @@
 // Models of the system's programs that a host with hollow kubelets runs. Any other program is not installed.
+import type { Timer } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { QueuedEvent } from "../time/event-queue.ts";
 import type { Computer } from "./computer.ts";
 import type { Program } from "./program.ts";
 
@@ -20,7 +20,7 @@ function findCommand({ programs }: Computer, { process }: Platform): void {
 
 /** `ip address replace|del ADDRESS/32 dev eth0 [valid_lft SECONDS]` */
 function ipTool({ stack, simulation }: Computer): Program {
-  const expiries = new Map<string, QueuedEvent>();
+  const expiries = new Map<string, Timer>();
   return {
     main({ process }) {
       const [, object, verb, route = "", ...rest] = process.argv;
@@ -28,7 +28,7 @@ function ipTool({ stack, simulation }: Computer): Program {
       const isKnown = object === "address" && (verb === "replace" || verb === "del");
       if (!isKnown || (verb === "del" && !stack.addresses().includes(address))) return void (process.exitCode = 2);
       const expiry = expiries.get(address);
-      if (expiry !== undefined) expiry.run = undefined;
+      expiry?.cancel();
       if (verb === "del") return stack.removeAddress(address);
       stack.addAddress(address);
       const lifetimeMs = 1000 * Number(rest[rest.indexOf("valid_lft") + 1]);

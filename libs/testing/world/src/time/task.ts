@@ -26,7 +26,7 @@ export class Task {
     return {
       cancel() {
         isCancelled = true;
-        event.run = undefined;
+        event.cancel();
       },
     };
   }

@@ -1,7 +1,6 @@
 // The kernel's end of one connection. It works while its task is frozen, and after the task has closed it.
 // Acknowledgements are not events: a segment that arrives is acknowledged at once.
-import { assertDefined } from "@triarch/base";
-import type { QueuedEvent } from "../../time/event-queue.ts";
+import { assertDefined, type Timer } from "@triarch/base";
 import type { Task } from "../../time/task.ts";
 import type { SystemErrorCode } from "../errors.ts";
 import type { NetworkStack } from "../lan.ts";
@@ -40,9 +39,9 @@ export class Endpoint {
   /** Written here, and not yet read by the peer's task. */
   #unreadBytes = 0;
   #heardAtMs = 0;
-  #retransmission: QueuedEvent | undefined;
+  #retransmission: Timer | undefined;
   #keepAliveMs = 0;
-  #probe: QueuedEvent | undefined;
+  #probe: Timer | undefined;
 
   constructor(stack: NetworkStack, local?: IpAddress, remote?: IpAddress) {
     this.stack = stack;
@@ -125,8 +124,8 @@ export class Endpoint {
     this.state = "closed";
     this.#peer = undefined;
     this.#unacknowledged = [];
-    cancel(this.#retransmission);
-    cancel(this.#probe);
+    this.#retransmission?.cancel();
+    this.#probe?.cancel();
     this.stack.endpoints.delete(this);
   }
 
@@ -205,7 +204,7 @@ export class Endpoint {
   }
 
   #scheduleProbe(delayMs: number, unanswered: number): void {
-    cancel(this.#probe);
+    this.#probe?.cancel();
     if (this.state !== "open" || this.#keepAliveMs === 0) return;
     const heardAtMs = this.#heardAtMs;
     this.#probe = this.#after(delayMs, () => {
@@ -237,15 +236,11 @@ export class Endpoint {
     return this.stack.simulation.events.nowMs;
   }
 
-  #after(delayMs: number, run: () => void): QueuedEvent {
+  #after(delayMs: number, run: () => void): Timer {
     return this.stack.simulation.events.add(delayMs, run);
   }
 
   #afterLatency(run: () => void): void {
     this.#after(this.stack.latencyMsTo(this.remote?.host ?? loopback), run);
   }
-}
-
-function cancel(event: QueuedEvent | undefined): void {
-  if (event !== undefined) event.run = undefined;
 }

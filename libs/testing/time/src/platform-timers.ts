@@ -1,6 +1,8 @@
-import type { Timer } from "@triarch/base";
+// The timers of a `Platform`, with Node's behaviour, on any source of simulated time.
+import type { Timer, Timers } from "@triarch/base";
 import type { PlatformTimer, PlatformTimers, SleepOptions } from "@triarch/platform";
-import type { Task } from "./task.ts";
+
+type Source = Pick<Timers, "after">;
 
 /** As in Node, a delay outside this range becomes the minimum. */
 const delayMsMin = 1;
@@ -9,19 +11,19 @@ const delayMsMax = 2 ** 31 - 1;
 /** Shared, because most timeouts expire long after their work has ended. */
 const timedOut = new DOMException("The operation was aborted due to timeout", "TimeoutError");
 
-/** A thread ends when its `main` returns, so it does not matter which timers would keep it alive. */
-class TaskTimer implements PlatformTimer {
-  readonly #task: Task;
+/** Simulated time keeps no thread alive, so `unref` has nothing to do. */
+class SimulatedTimer implements PlatformTimer {
+  readonly #source: Source;
   readonly #delayMs: number;
   readonly #run: () => void;
   /** Undefined once it is cancelled. */
   #pending: Timer | undefined;
 
-  constructor(task: Task, delayMs: number, run: () => void) {
-    this.#task = task;
+  constructor(source: Source, delayMs: number, run: () => void) {
+    this.#source = source;
     this.#delayMs = delayMs >= delayMsMin && delayMs <= delayMsMax ? delayMs : delayMsMin;
     this.#run = run;
-    this.#pending = task.after(this.#delayMs, run);
+    this.#pending = source.after(this.#delayMs, run);
   }
 
   cancel(): void {
@@ -36,7 +38,7 @@ class TaskTimer implements PlatformTimer {
   refresh(): this {
     if (this.#pending === undefined) return this;
     this.#pending.cancel();
-    this.#pending = this.#task.after(this.#delayMs, this.#run);
+    this.#pending = this.#source.after(this.#delayMs, this.#run);
     return this;
   }
 
@@ -45,34 +47,34 @@ class TaskTimer implements PlatformTimer {
   }
 }
 
-export function taskTimers(task: Task): PlatformTimers {
+export function platformTimers(source: Source): PlatformTimers {
   return {
-    after: (delayMs, run) => new TaskTimer(task, delayMs, run),
+    after: (delayMs, run) => new SimulatedTimer(source, delayMs, run),
     every(intervalMs, run) {
-      const timer: TaskTimer = new TaskTimer(task, intervalMs, () => {
+      const timer: SimulatedTimer = new SimulatedTimer(source, intervalMs, () => {
         timer.refresh();
         run();
       });
       return timer;
     },
-    nextTurn: () => new Promise((resolve) => task.after(0, resolve)),
-    sleep: (delayMs, options = {}) => sleep(task, delayMs, options),
+    nextTurn: () => new Promise((resolve) => source.after(0, resolve)),
+    sleep: (delayMs, options = {}) => sleep(source, delayMs, options),
     timeout(delayMs) {
       const controller = new AbortController();
-      task.after(delayMs, () => controller.abort(timedOut));
+      source.after(delayMs, () => controller.abort(timedOut));
       return controller.signal;
     },
   };
 }
 
-function sleep(task: Task, delayMs: number, { signal }: SleepOptions): Promise<void> {
+function sleep(source: Source, delayMs: number, { signal }: SleepOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
       timer.cancel();
       const error = new Error("The operation was aborted", { cause: signal?.reason });
       reject(Object.assign(error, { name: "AbortError", code: "ABORT_ERR" }));
     };
-    const timer = new TaskTimer(task, delayMs, () => {
+    const timer = new SimulatedTimer(source, delayMs, () => {
       signal?.removeEventListener("abort", abort);
       resolve();
     });

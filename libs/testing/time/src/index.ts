@@ -1,0 +1,3 @@
+export { EventQueue } from "./event-queue.ts";
+export { FakeClock } from "./fake-clock.ts";
+export { platformTimers } from "./platform-timers.ts";
