@@ -1,10 +1,11 @@
 // A real API server, and schedulers in this process whose binding requests a test can disturb.
 import type { Pod, PodSpec } from "@triarch/apimachinery";
-import { ManualClock, seededRng, systemClock, systemTimers } from "@triarch/base";
+import { seededRng, systemClock, systemTimers } from "@triarch/base";
 import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
 import { Registry, silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { Scheduler } from "../../apps/scheduler/src/scheduler.ts";
 import { until } from "../support/until.ts";
 import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";
@@ -24,7 +25,7 @@ export function startScheduler(
   createSubresource: KubeClient["createSubresource"] = client.createSubresource.bind(client),
 ) {
   const stop = new AbortController();
-  const skipped = new ManualClock();
+  const skipped = new FakeClock();
   const running = new Scheduler(systemPlatform, {
     client: { ...client, createSubresource },
     profiles: [defaultProfile],

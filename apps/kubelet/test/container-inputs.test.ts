@@ -4,9 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { timeText, type Container, type Pod, type PodSpec } from "@triarch/apimachinery";
-import { ManualClock, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import type { KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { containerResources, oomScoreAdjust } from "../src/containers/container-resources.ts";
 import { containerSecurity } from "../src/containers/container-security.ts";
 import { parseEnvFile } from "../src/volumes/env-file.ts";
@@ -181,7 +182,7 @@ t.test("files of variables", (t) => {
 });
 
 t.test("tokens are renewed at 80 % of their lifetime", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   let issued = 0;
   const createSubresource = async () => ({
     status: { token: `t${++issued}`, expirationTimestamp: timeText(clock.nowMs() + 1_000_000) },

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { ManualClock } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { EvictionManager } from "../src/resources/eviction-manager.ts";
 import { parseThresholds, signals, type Levels } from "../src/resources/eviction-plan.ts";
 import type { Sample } from "../src/resources/usage-monitor.ts";
@@ -98,7 +98,7 @@ t.test("disk pressure frees the oldest directories, and evicts no pod if that is
     thresholds: parseThresholds("nodefs.available<5%"),
     transitionPeriodMs: 0,
     pressureChanged: ({ disk }) => t.notOk(disk),
-    clock: new ManualClock(),
+    clock: new FakeClock(),
     logger,
   }).round();
   t.same(kept(), ["a"]);

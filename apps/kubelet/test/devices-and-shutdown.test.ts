@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { ManualClock } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { DeviceManager } from "../src/devices/device-manager.ts";
 import type { ContainerRole } from "../src/model/pod-containers.ts";
 import { stopPodsInOrder } from "../src/node/graceful-shutdown.ts";
@@ -59,7 +59,7 @@ t.test("a device belongs to one pod, also across restarts of the plugin and the 
 });
 
 t.test("at a shutdown pods stop by priority, and one that hangs does not take the critical pods' time", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const startMs = clock.monotonicMs();
   const pod = (uid: string, priority: number, terminationGracePeriodSeconds = 600): Pod => ({
     metadata: { uid },

@@ -1,8 +1,8 @@
 import t from "tap";
-import { ManualClock } from "@triarch/base";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
+import { FakeClock } from "@triarch/time";
 import { checkRuntimeContract } from "./support/runtime-contract.ts";
 
 t.test("the hollow runtime", (t) =>
-  checkRuntimeContract(t, createHollowRuntime({ clock: new ManualClock(), nodeName: "n1" })),
+  checkRuntimeContract(t, createHollowRuntime({ clock: new FakeClock(), nodeName: "n1" })),
 );

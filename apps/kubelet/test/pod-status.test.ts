@@ -1,8 +1,8 @@
 // Status of pods: phases, conditions and container states as clients know them.
 import t from "tap";
 import type { Pod, PodSpec, PodStatus } from "@triarch/apimachinery";
-import { ManualClock } from "@triarch/base";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
+import { FakeClock } from "@triarch/time";
 import { withHistory } from "../src/pods/pod-history.ts";
 import { podStatus, type StatusInput } from "../src/pods/pod-status.ts";
 import { backoffMaxMs, RestartBackoff } from "../src/model/restart-backoff.ts";
@@ -168,7 +168,7 @@ t.test("the status stands in for containers that have vanished", (t) => {
 });
 
 t.test("restart back-off: at once, 10 s, 20 s, ... 300 s; a quiet time starts over", (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const backoff = new RestartBackoff(clock, 1);
   const delays: number[] = [];
   for (let i = 0; i < 8; i++) {

@@ -1,9 +1,10 @@
 import t from "tap";
-import { assertDefined, ManualClock, seededRng } from "@triarch/base";
+import { assertDefined, seededRng } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { SchedulingQueue } from "../src/scheduling-queue.ts";
 
 function queueWithPod() {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const queue = new SchedulingQueue(clock);
   queue.add("a", 0);
   return { clock, queue, pop: () => assertDefined(queue.pop(), "no pod is due") };
@@ -11,7 +12,7 @@ function queueWithPod() {
 
 t.test("pods leave by priority, then by arrival, whatever was deleted", async (t) => {
   const rng = seededRng(1);
-  const queue = new SchedulingQueue(new ManualClock());
+  const queue = new SchedulingQueue(new FakeClock());
   const model = new Map<string, number>();
   for (let i = 0; i < 2_000; i++) {
     const [priority, deleted] = [rng.int(20), String(rng.int(i + 1))];

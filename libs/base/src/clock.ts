@@ -1,4 +1,4 @@
-/** All code reads the time through this interface. Edge packages use `systemClock`, and tests pass a `ManualClock`. */
+/** All code reads the time through this interface. Edge packages use `systemClock`, and tests pass a fake one. */
 export interface Clock {
   /** Wall clock, milliseconds since the Unix epoch. For timestamps that people or other machines read. */
   nowMs(): number;
@@ -6,7 +6,7 @@ export interface Clock {
   monotonicMs(): number;
 }
 
-/** A clock that moves only when `advance` is called. */
+/** A clock that moves only when `advance` is called. It is a released export; tests use `FakeClock` of `@triarch/time`. */
 export class ManualClock implements Clock {
   #nowMs: number;
   #monotonicMs = 0;

@@ -1,5 +1,14 @@
 import t from "tap";
-import { BoundedQueue, compareBytes, flatText, parseScenario, prefixEnd, seededRng, utf8 } from "@triarch/base";
+import {
+  BoundedQueue,
+  compareBytes,
+  flatText,
+  ManualClock,
+  parseScenario,
+  prefixEnd,
+  seededRng,
+  utf8,
+} from "@triarch/base";
 
 t.test("a full queue rejects a push and keeps its items", async (t) => {
   const queue = new BoundedQueue<number>(2);
@@ -33,4 +42,10 @@ t.test("scenario steps keep their line, input and blank lines in doubled separat
 t.test("flattening preserves a string", async (t) => {
   for (const text of ["", "a", "ab", "\u{1f600}x", `long enough to be ${"kept".repeat(3)} in parts`])
     t.equal(flatText(text), text);
+});
+
+t.test("a manual clock moves both of its readings", async (t) => {
+  const clock = new ManualClock(1_000);
+  clock.advance(5);
+  t.same([clock.nowMs(), clock.monotonicMs()], [1_005, 5]);
 });

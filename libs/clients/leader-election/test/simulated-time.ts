@@ -1,12 +1,12 @@
 // Time that jumps to the next timer whenever no promise can make progress, so a wait costs nothing and is exact.
-import { ManualClock } from "@triarch/base";
 import { systemPlatform, type Platform, type PlatformTimer, type PlatformTimers } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 
 /** Ends a test that waits for something that never happens. */
 const eventsMax = 20_000;
 
 export function simulatedTime() {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const waiting = new Set<{ readonly atMs: number; readonly run: () => void }>();
   let events = 0;
   let isScheduled = false;

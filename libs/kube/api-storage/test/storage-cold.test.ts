@@ -77,7 +77,7 @@ t.test("the store serves small reads and all writes", async (t) => {
 });
 
 t.test("watches and large lists wait as long as the load advances, and miss nothing", async (t) => {
-  const { cold, create, allowPage, timers, reports } = await coldServer(t);
+  const { cold, create, allowPage, pass, reports } = await coldServer(t);
   const { resourceVersion } = await cold.list(configMaps, { namespace: "few" });
   const before = await create("few", "before");
   const watch = Recorder.on(cold, configMaps, { resourceVersion });
@@ -85,7 +85,7 @@ t.test("watches and large lists wait as long as the load advances, and miss noth
   await settle();
   const during = await create("few", "during");
   for (let i = 0; i < 3; i++) {
-    await timers.advance(2_500);
+    await pass(2_500);
     await allowPage();
   }
   await watch.count(2);
@@ -98,7 +98,7 @@ t.test("watches and large lists wait as long as the load advances, and miss noth
 });
 
 t.test("later pages of a whole resource wait for a load in progress, for a bounded time", async (t) => {
-  const { cold, startLoads, allowPage, timers } = await coldServer(t);
+  const { cold, startLoads, allowPage, pass } = await coldServer(t);
   startLoads();
   const first = await cold.list(configMaps, { limit: 1 });
   const inNamespace = await cold.list(configMaps, { namespace: "many", limit: 1 });
@@ -107,7 +107,7 @@ t.test("later pages of a whole resource wait for a load in progress, for a bound
 
   const fromStore = cold.list(configMaps, { limit: 1, continue: first.continue });
   t.equal(await Promise.race([fromStore, settle().then(() => "waiting")]), "waiting");
-  await timers.advance(3_000);
+  await pass(3_000);
   const second = await fromStore;
   t.same([names(second), cold.isLoaded(configMaps)], [["few/ab"], false]);
 
@@ -119,10 +119,10 @@ t.test("later pages of a whole resource wait for a load in progress, for a bound
 });
 
 t.test("a load that stalls fails a watch, and a list falls back to the store", async (t) => {
-  const { cold, timers, allowPage } = await coldServer(t);
+  const { cold, pass, allowPage } = await coldServer(t);
   const watch = Recorder.on(cold, configMaps);
   const listing = cold.list(configMaps);
-  await timers.advance(3_000);
+  await pass(3_000);
   t.match(await watch.finished(), { kind: "failed", error: { failure: { code: "unavailable" } } });
   t.equal((await listing).items.length, manyCount + 2);
   for (let i = 0; i < 3; i++) await allowPage();

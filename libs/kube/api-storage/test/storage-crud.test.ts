@@ -60,12 +60,12 @@ t.test("cluster-scoped resources have no namespace in their key", async (t) => {
 });
 
 t.test("get: not found, old enough, too new, malformed", async (t) => {
-  const { resources, timers, close } = openFixture();
+  const { resources, pass, close } = openFixture();
   t.strictSame(await failureOf(resources.get(configMaps, a)), { code: "notFound" });
   const { modRevision } = await resources.create(configMaps, a, configMap("ns", "a"));
   t.equal((await resources.get(configMaps, a, { resourceVersion: String(modRevision) })).modRevision, modRevision);
   const tooNew = failureOf(resources.get(configMaps, a, { resourceVersion: String(modRevision + 10) }));
-  await timers.advance(3_000);
+  await pass(3_000);
   t.strictSame(await tooNew, {
     code: "tooLargeResourceVersion",
     requested: String(modRevision + 10),
@@ -210,7 +210,7 @@ t.test("dry run writes nothing", async (t) => {
 });
 
 t.test("events share a lease and expire", async (t) => {
-  const { store, resources, timers, close } = openFixture();
+  const { store, resources, pass, close } = openFixture();
   const event = (name: string): JsonObject => ({
     kind: "Event",
     apiVersion: "v1",
@@ -219,12 +219,12 @@ t.test("events share a lease and expire", async (t) => {
   const create = (name: string): Promise<EncodedObject> =>
     resources.create(events, { namespace: "ns", name }, event(name));
   await Promise.all([create("e1"), create("e2")]);
-  await timers.advance(61_000);
+  await pass(61_000);
   await create("e3");
   const leases = (await store.list("/registry/events/")).rows.map((row) => row.leaseId);
   t.equal(leases[0], leases[1], "written together, one lease");
   t.not(leases[0], leases[2], "a minute later, the next lease");
-  await timers.advance(3_600_000);
+  await pass(3_600_000);
   store.expireLeases();
   await settle();
   t.strictSame(names(await resources.list(events)), ["ns/e3"]);
@@ -232,15 +232,15 @@ t.test("events share a lease and expire", async (t) => {
 });
 
 t.test("a request waits for a leader, and an unknown outcome is reported", async (t) => {
-  const { store, resources, timers, close } = openFixture();
+  const { store, resources, pass, close } = openFixture();
   await resources.list(configMaps);
   store.failNext({ code: "noLeader" }, 3);
   const created = resources.create(configMaps, a, configMap("ns", "a"));
-  await timers.advance(1_000);
+  await pass(1_000);
   t.ok((await created).modRevision > 0);
   store.failNext({ code: "noLeader" }, 1_000);
   const never = failureOf(resources.update(configMaps, a, (current) => withData(current, { k: "1" })));
-  await timers.advance(6_000);
+  await pass(6_000);
   t.strictSame(await never, { code: "unavailable", message: "the store has no leader" });
   await close();
 
@@ -258,7 +258,7 @@ t.test("a request waits for a leader, and an unknown outcome is reported", async
   for (const failure of [{ code: "unknownOutcome", message: "leader changed" }, { code: "tooManyRequests" }] as const) {
     second.store.failNext(failure, 3);
     const read = second.resources.get(configMaps, a);
-    await second.timers.advance(1_000);
+    await second.pass(1_000);
     t.equal((await read).name, "a", "a read is");
   }
   await second.close();
@@ -299,7 +299,7 @@ t.test("a stored object that can't be read is never hidden", async (t) => {
 });
 
 t.test("closing ends pending requests", async (t) => {
-  const { store, resources, timers } = openFixture();
+  const { store, resources, clock } = openFixture();
   store.failNext({ code: "noLeader" }, 1_000);
   const waiting = failureOf(resources.get(configMaps, a));
   await settle();
@@ -313,6 +313,6 @@ t.test("closing ends pending requests", async (t) => {
     code: "unavailable",
     message: "the server is stopping",
   });
-  t.equal(timers.waiting, 0, "no timer is left behind");
+  t.equal(clock.pendingTimers, 0, "no timer is left behind");
   await store.close();
 });

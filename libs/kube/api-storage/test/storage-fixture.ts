@@ -1,7 +1,9 @@
-// Test fixtures for resource storage: resources, a recording sink and manual timers.
-import { ManualClock, utf8Text } from "@triarch/base";
+// Test fixtures for resource storage: resources, a recording sink and a fake clock.
+import { utf8Text } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
 import { memoryStore, type MemoryStore } from "@triarch/etcd-server";
+import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { openResourceStore, StorageError, type ResourceStore, type ResourceStoreOptions } from "../src/index.ts";
 import type {
   FieldMatcher,
@@ -14,6 +16,7 @@ import type {
   WatchSink,
   WatchSubscription,
 } from "../src/index.ts";
+import { timersOf } from "../src/timers.ts";
 
 export const configMaps: StoredResource = {
   group: "",
@@ -84,47 +87,6 @@ export function field(name: string, value: string): FieldMatcher {
   };
 }
 
-/** Timers on a manual clock. `soon` uses the real event loop, because tests do not control time slicing. */
-export class ManualTimers implements Timers {
-  readonly clock: ManualClock;
-  #timers: { readonly atMs: number; readonly run: () => void }[] = [];
-
-  constructor(clock: ManualClock) {
-    this.clock = clock;
-  }
-
-  get waiting(): number {
-    return this.#timers.length;
-  }
-
-  after(delayMs: number, run: () => void): () => void {
-    const timer = { atMs: this.clock.monotonicMs() + delayMs, run };
-    this.#timers.push(timer);
-    return () => {
-      this.#timers = this.#timers.filter((other) => other !== timer);
-    };
-  }
-
-  soon(run: () => void): () => void {
-    const immediate = setImmediate(run);
-    return () => clearImmediate(immediate);
-  }
-
-  /** Advances the clock and fires the due timers in order. */
-  async advance(byMs: number): Promise<void> {
-    const untilMs = this.clock.monotonicMs() + byMs;
-    for (;;) {
-      await settle();
-      const due = this.#timers.filter((candidate) => candidate.atMs <= untilMs).sort((a, b) => a.atMs - b.atMs)[0];
-      if (due === undefined) break;
-      this.#timers = this.#timers.filter((other) => other !== due);
-      this.clock.advance(Math.max(due.atMs - this.clock.monotonicMs(), 0));
-      due.run();
-    }
-    this.clock.advance(untilMs - this.clock.monotonicMs());
-  }
-}
-
 /** Runs a few turns of the event loop, so that pending work completes. */
 export async function settle(turns = 5): Promise<void> {
   for (let i = 0; i < turns; i++) await new Promise<void>((resolve) => setImmediate(resolve));
@@ -133,15 +95,18 @@ export async function settle(turns = 5): Promise<void> {
 export interface Fixture {
   readonly store: MemoryStore;
   readonly resources: ResourceStore;
-  readonly timers: ManualTimers;
+  readonly clock: FakeClock;
+  readonly timers: Timers;
+  /** Moves the clock, and lets pending work complete around each timer. */
+  readonly pass: (byMs: number) => Promise<void>;
   /** Another API server on the same store. */
   readonly another: (options?: Partial<ResourceStoreOptions>) => ResourceStore;
   readonly close: () => Promise<void>;
 }
 
 export function openFixture(options: Partial<ResourceStoreOptions> = {}): Fixture {
-  const clock = new ManualClock();
-  const timers = new ManualTimers(clock);
+  const clock = new FakeClock();
+  const timers = timersOf({ ...systemPlatform, timers: clock });
   const store = memoryStore({ clock });
   const opened: ResourceStore[] = [];
   const another = (more: Partial<ResourceStoreOptions> = {}): ResourceStore => {
@@ -152,7 +117,9 @@ export function openFixture(options: Partial<ResourceStoreOptions> = {}): Fixtur
   return {
     store,
     resources: another(),
+    clock,
     timers,
+    pass: (byMs) => clock.pass(byMs, settle),
     another,
     close: async () => {
       for (const resourceStore of opened) await resourceStore.close();

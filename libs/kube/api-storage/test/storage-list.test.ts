@@ -199,7 +199,7 @@ t.test("a page shows its revision, even if a change arrives during the compactio
 });
 
 t.test("resourceVersion: any, not older than, exact", async (t) => {
-  const { store, resources, timers, close } = await seeded();
+  const { store, resources, pass, close } = await seeded();
   const before = await resources.list(configMaps);
   await resources.delete(configMaps, { namespace: "c", name: "1" });
   const now = await store.readBarrier();
@@ -217,7 +217,7 @@ t.test("resourceVersion: any, not older than, exact", async (t) => {
     message: "The resourceVersion for the provided list is too old.",
   });
   const tooNew = failureOf(resources.list(configMaps, { resourceVersion: "999999999" }));
-  await timers.advance(3_000);
+  await pass(3_000);
   const expected = { code: "tooLargeResourceVersion", requested: "999999999", current: String(now) };
   t.strictSame(await tooNew, expected);
   const exact = { resourceVersion: "999999999", resourceVersionMatch: "Exact" } as const;
@@ -230,7 +230,7 @@ t.test("resourceVersion: any, not older than, exact", async (t) => {
 });
 
 t.test("a lagging server serves linearizable lists, from the store if necessary", async (t) => {
-  const { store, resources, timers, close } = await seeded();
+  const { store, resources, clock, timers, pass, close } = await seeded();
   await resources.list(configMaps);
   // The server's watch is stalled while the store advances.
   const silent = openFixture();
@@ -238,15 +238,15 @@ t.test("a lagging server serves linearizable lists, from the store if necessary"
   const stuck = another({
     store: { ...bound(store), watch: () => ({ close: () => undefined }) },
     timers,
-    clock: timers.clock,
+    clock,
   });
   t.equal((await stuck.list(configMaps)).items.length, 5);
   await resources.create(configMaps, { namespace: "d", name: "1" }, configMap("d", "1"));
   const list = stuck.list(configMaps);
-  await timers.advance(3_000);
+  await pass(3_000);
   t.equal((await list).items.length, 6);
   const got = stuck.get(configMaps, { namespace: "d", name: "1" });
-  await timers.advance(3_000);
+  await pass(3_000);
   t.equal((await got).name, "1");
   await silent.close();
   await close();

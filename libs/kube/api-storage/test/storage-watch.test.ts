@@ -73,7 +73,7 @@ t.test("without a revision, or with 0, the state comes first", async (t) => {
 });
 
 t.test("WatchList: the state, an initial-events-end bookmark, then changes", async (t) => {
-  const { resources, timers, close } = openFixture();
+  const { resources, pass, close } = openFixture();
   const r1 = await put(resources, "a");
   const r2 = await put(resources, "b");
   const list = { sendInitialEvents: true, allowBookmarks: true };
@@ -93,7 +93,7 @@ t.test("WatchList: the state, an initial-events-end bookmark, then changes", asy
     "no bookmark unless requested",
   );
   const tooNew = Recorder.on(resources, configMaps, { ...list, resourceVersion: String(r3 + 5) });
-  await timers.advance(3_000);
+  await pass(3_000);
   t.match(await tooNew.finished(), { kind: "failed", error: { failure: { code: "tooLargeResourceVersion" } } });
   await close();
 });
@@ -174,7 +174,7 @@ t.test("watchers indexed by node, name and namespace are not evaluated for other
 });
 
 t.test("bookmarks: twice a minute, before the timeout, never ahead of an event", async (t) => {
-  const { store, resources, timers, close } = openFixture();
+  const { store, resources, clock, pass, close } = openFixture();
   await put(resources, "a");
   const { resourceVersion } = await resources.list(configMaps);
   const options = { resourceVersion, allowBookmarks: true, timeoutMs: 100_000 };
@@ -183,22 +183,22 @@ t.test("bookmarks: twice a minute, before the timeout, never ahead of an event",
   const slow = Recorder.on(resources, configMaps, options);
   await settle();
   slow.capacity = 1;
-  await timers.advance(30_000);
+  await pass(30_000);
   t.strictSame(watch.lines, [], "nothing new to say");
   const { revision } = await store.put({ key: "/registry/other/x", value: utf8("1"), expectedModRevision: 0 });
-  await timers.advance(30_000);
+  await pass(30_000);
   t.strictSame(watch.lines, [`BOOKMARK @${revision}`], "changes of other resources move it on");
   const r2 = await put(resources, "b");
-  await timers.advance(30_000);
+  await pass(30_000);
   t.strictSame(watch.lines.slice(1), [`ADDED ns/b@${r2}`], "the event itself said it");
   const last = await store.put({ key: "/registry/other/y", value: utf8("1"), expectedModRevision: 0 });
-  await timers.advance(10_000);
+  await pass(10_000);
   t.strictSame(watch.lines.slice(2), [`BOOKMARK @${last.revision}`]);
   t.strictSame(watch.ended, { kind: "timeout" });
   t.strictSame(silent.lines, [`ADDED ns/b@${r2}`]);
   t.strictSame(slow.lines, [`BOOKMARK @${revision}`], "full: nothing more until it resumes");
   await close();
-  t.equal(timers.waiting, 0);
+  t.equal(clock.pendingTimers, 0);
 });
 
 t.test("a slow sink is waited for, up to the bound; then the watch ends, nothing is dropped silently", async (t) => {
@@ -311,7 +311,7 @@ t.test("a watch older than the event ring uses the store's history, and gets 410
 });
 
 t.test("a broken store watch is reopened without a gap; after compaction watchers get 410", async (t) => {
-  const { store, timers, close, another } = openFixture();
+  const { store, pass, close, another } = openFixture();
   const broken: { handlers: StoreWatchHandlers; end(): void }[] = [];
   const breakable = new Proxy(store, {
     get(target, name) {
@@ -338,7 +338,7 @@ t.test("a broken store watch is reopened without a gap; after compaction watcher
   const r2 = await put(healthy, "b");
   const r3 = await put(healthy, "c");
   t.strictSame(watch.lines, []);
-  await timers.advance(1_000);
+  await pass(1_000);
   await watch.count(2);
   t.strictSame(watch.lines, [`ADDED ns/b@${r2}`, `ADDED ns/c@${r3}`]);
   t.equal(watch.ended, undefined);
@@ -348,7 +348,7 @@ t.test("a broken store watch is reopened without a gap; after compaction watcher
   await remove(healthy, "a");
   const now = await store.readBarrier();
   await store.compact(now);
-  await timers.advance(1_000);
+  await pass(1_000);
   t.match(await watch.finished(), {
     kind: "failed",
     error: { failure: { code: "expired", message: `too old resource version: ${r3} (${now})` } },
@@ -362,7 +362,7 @@ t.test("a broken store watch is reopened without a gap; after compaction watcher
 });
 
 t.test("closing and aborting report no error, and a closed server ends new watches", async (t) => {
-  const { resources, timers, close } = openFixture();
+  const { resources, clock, close } = openFixture();
   await put(resources, "a");
   const aborter = new AbortController();
   const aborted = Recorder.on(resources, configMaps, { signal: aborter.signal });
@@ -384,7 +384,7 @@ t.test("closing and aborting report no error, and a closed server ends new watch
   await resources.close();
   const late = Recorder.on(resources, configMaps, {});
   t.match(await late.finished(), { kind: "failed", error: { failure: { code: "unavailable" } } });
-  t.equal(timers.waiting, 0);
+  t.equal(clock.pendingTimers, 0);
   t.match(await failureOf(resources.list(configMaps)), { code: "unavailable" });
   await close();
 });

@@ -1,15 +1,15 @@
-// `Fairness` alone, on a manual clock: seats are released for every outcome of a request, and our components' requests
+// `Fairness` alone, on a fake clock: seats are released for every outcome of a request, and our components' requests
 // match the right flow schemas.
 import t from "tap";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import { createRegistry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { configurationOf } from "../src/flow-control/built-in-configuration.ts";
 import { Fairness, type FairRequest } from "../src/flow-control/fairness.ts";
 import { waitLimitMs } from "../src/flow-control/request-limits.ts";
 import { corrected, planRepair } from "../src/flow-control/repair-plan.ts";
 import { flowSchemas } from "../src/bootstrap/flow-control.ts";
 import { type ApiResponse, jsonResponse, type StreamSink, textResponse } from "../src/request/response.ts";
-import { ManualTimers } from "./support/manual-timers.ts";
 
 const authenticated = "system:authenticated";
 const jane: UserInfo = { name: "jane", uid: "", groups: [authenticated] };
@@ -24,13 +24,13 @@ const pods: RequestAttributes & { readonly kind: "resource" } = {
 };
 
 function gate(options: { readonly stored?: number; readonly seatsTotal?: number } = {}) {
-  const timers = new ManualTimers();
+  const clock = new FakeClock();
   const { stored = 0, seatsTotal = 12 } = options;
   const store = { count: () => stored };
   const fairness = new Fairness({
     store,
-    clock: timers.clock,
-    timers,
+    clock,
+    timers: clock,
     metrics: createRegistry(),
     seatsTotal,
     hashSeed: 1,
@@ -40,7 +40,7 @@ function gate(options: { readonly stored?: number; readonly seatsTotal?: number 
     if (found === undefined) throw new Error(`no level ${name}`);
     return found.queues;
   };
-  return { timers, fairness, level };
+  return { clock, fairness, level };
 }
 
 function fairRequest(more: Partial<FairRequest> = {}): FairRequest & { readonly over: AbortController } {
@@ -81,7 +81,7 @@ t.test("a seat is released after a response, a failure or an upgrade", async (t)
 });
 
 t.test("a long list keeps its seats until it is sent or its client disconnects", async (t) => {
-  const { fairness, level, timers } = gate({ stored: 900, seatsTotal: 600 });
+  const { fairness, level, clock } = gate({ stored: 900, seatsTotal: 600 });
   const parted = async (): Promise<ApiResponse> => ({
     kind: "document",
     statusCode: 200,
@@ -103,9 +103,9 @@ t.test("a long list keeps its seats until it is sent or its client disconnects",
     contentType: "",
     run: () => undefined,
   }));
-  timers.advance(59_999);
+  clock.advance(59_999);
   t.ok(level("global-default").seatsInUse > 1);
-  timers.advance(1);
+  clock.advance(1);
   t.equal(
     level("global-default").seatsInUse,
     0,
@@ -144,7 +144,7 @@ t.test("a watch keeps its seat until it is initialized or abandoned", async (t) 
 });
 
 t.test("a write with many watchers keeps seats while they are notified", async (t) => {
-  const { fairness, level, timers } = gate({ seatsTotal: 600 });
+  const { fairness, level, clock } = gate({ seatsTotal: 600 });
   const stream = async (): Promise<ApiResponse> => ({ kind: "stream", contentType: "", run: () => undefined });
   const watches = Array.from({ length: 30 }, () =>
     fairRequest({ attributes: { ...pods, verb: "watch", namespace: "" } }),
@@ -160,7 +160,7 @@ t.test("a write with many watchers keeps seats while they are notified", async (
   const before = level("global-default").seatsInUse;
   await fairness.run(fairRequest({ attributes: update }), ok);
   t.equal(level("global-default").seatsInUse, before + 3, "a seat for ten of those who watch");
-  timers.advance(5);
+  clock.advance(5);
   t.equal(level("global-default").seatsInUse, before);
   await fairness.run(fairRequest({ attributes: { ...update, subresource: "token" } }), ok);
   await fairness.run(fairRequest({ attributes: { ...update, resource: "secrets" } }), ok);
@@ -168,7 +168,7 @@ t.test("a write with many watchers keeps seats while they are notified", async (
   await fairness.run(fairRequest({ attributes: update }), ok);
   t.equal(level("global-default").seatsInUse, 1, "only the node's requests are left");
   fairness.close();
-  t.equal(timers.size, 0);
+  t.equal(clock.pendingTimers, 0);
 });
 
 t.test("long-running requests take no seat", async (t) => {
@@ -187,7 +187,7 @@ t.test("long-running requests take no seat", async (t) => {
 });
 
 t.test("queued requests are dispatched in order, time out, or are cancelled", async (t) => {
-  const { fairness, level, timers } = gate({ seatsTotal: 12 });
+  const { fairness, level, clock } = gate({ seatsTotal: 12 });
   const held = Promise.withResolvers<ApiResponse>();
   const { seatsMax } = level("global-default").rules;
   const first = Array.from({ length: seatsMax }, () => fairness.run(fairRequest(), () => held.promise));
@@ -198,9 +198,9 @@ t.test("queued requests are dispatched in order, time out, or are cancelled", as
   ];
   const [patientResult, lateResult, goneResult] = [patient, late, gone].map((item) => fairness.run(item, ok));
   t.equal(level("global-default").waiting, 3);
-  timers.advance(1_999);
+  clock.advance(1_999);
   t.equal(level("global-default").waiting, 3);
-  timers.advance(1);
+  clock.advance(1);
   t.match(await lateResult, { statusCode: 429, headers: { "retry-after": "1" } });
   gone.over.abort();
   t.match(await goneResult, { statusCode: 429 });
@@ -209,7 +209,7 @@ t.test("queued requests are dispatched in order, time out, or are cancelled", as
   t.match(await patientResult, { statusCode: 200 });
   t.equal(level("global-default").isIdle, true);
   fairness.close();
-  t.equal(timers.size, 0, "no timer is left");
+  t.equal(clock.pendingTimers, 0, "no timer is left");
 });
 
 t.test("the queue wait is a quarter of the request timeout, at most 15 s", async (t) => {
@@ -313,7 +313,7 @@ t.test("which built-in specs are restored", async (t) => {
 });
 
 t.test("a late event loop lowers the seats of a busy level, until the loop is on time again", async (t) => {
-  const { timers, fairness, level } = gate({ seatsTotal: 6_000 });
+  const { clock, fairness, level } = gate({ seatsTotal: 6_000 });
   const queues = level("global-default");
   const running: (() => void)[] = [];
   const start = (count: number): void => {
@@ -324,17 +324,20 @@ t.test("a late event loop lowers the seats of a busy level, until the loop is on
     for (const finish of running.splice(0)) finish();
     await new Promise((resolve) => setImmediate(resolve));
   };
-  const idleTimers = timers.size;
+  const idleTimers = clock.pendingTimers;
   start(200);
-  timers.advance(100);
+  clock.advance(100);
   t.equal(queues.seatsInUse, 200, "requests that only wait are not limited");
-  for (let period = 0; period < 5; period++) timers.advance(400);
+  for (let period = 0; period < 5; period++) {
+    clock.stall(400);
+    clock.runNext();
+  }
   start(100);
   await finishRunning();
   t.strictSame([queues.seatsInUse, queues.waiting], [24, 76]);
-  for (let period = 0; period < 60; period++) timers.advance(100);
+  for (let period = 0; period < 60; period++) clock.advance(100);
   t.strictSame([queues.seatsInUse, queues.waiting], [100, 0]);
   while (queues.seatsInUse > 0) await finishRunning();
-  timers.advance(100);
-  t.equal(timers.size, idleTimers, "an idle server does not measure");
+  clock.advance(100);
+  t.equal(clock.pendingTimers, idleTimers, "an idle server does not measure");
 });

@@ -1,15 +1,17 @@
 import t from "tap";
 import type { StoreClient } from "@triarch/etcd-server";
+import { FakeClock } from "@triarch/time";
 import { memberCheck } from "../src/server/member-check.ts";
 import { StartupChecks } from "../src/server/startup-checks.ts";
 
 t.test("the server is not live while its member is silent", async (t) => {
   const response = Promise.withResolvers<Awaited<ReturnType<StoreClient["status"]>>>();
-  const state = { nowMs: 0, requests: 0 };
+  const state = { requests: 0 };
+  const clock = new FakeClock();
   const status = () => ((state.requests += 1), response.promise);
-  const etcd = memberCheck({ status }, { monotonicMs: () => state.nowMs });
+  const etcd = memberCheck({ status }, clock);
   t.equal(etcd.check(), undefined);
-  state.nowMs = 11_000;
+  clock.advance(11_000);
   t.match(etcd.check(), /does not respond/);
   response.reject(new Error("an error is a response"));
   await response.promise.catch(() => undefined);

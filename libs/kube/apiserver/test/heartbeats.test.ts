@@ -5,8 +5,8 @@ import { createKubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { silentLogger, type Logger } from "@triarch/telemetry";
 import { request, Agent } from "undici";
+import { FakeClock } from "@triarch/time";
 import { HeartbeatStreams, subscribersMax } from "../src/handlers/heartbeats.ts";
-import { ManualTimers } from "./support/manual-timers.ts";
 import { startTestServer, testCa, token, until } from "./support/test-server.ts";
 
 function subscriber(streams: HeartbeatStreams) {
@@ -26,17 +26,15 @@ function subscriber(streams: HeartbeatStreams) {
 }
 
 t.test("a stream ends when its client leaves or stops reading, or the master is no longer ready", async (t) => {
-  const timers = new ManualTimers();
+  const clock = new FakeClock(0);
   let problem: string | undefined = undefined;
-  const streams = new HeartbeatStreams(systemPlatform, [{ name: "etcd", check: () => problem }], timers, {
-    nowMs: () => 0,
-  });
+  const streams = new HeartbeatStreams(systemPlatform, [{ name: "etcd", check: () => problem }], clock, clock);
   const [steady, leaving, stalled] = [subscriber(streams), subscriber(streams), subscriber(streams)];
-  timers.advance(heartbeatPeriodMs);
+  clock.advance(heartbeatPeriodMs);
   leaving.disconnect.abort();
   stalled.isReading = false;
-  timers.advance(heartbeatPeriodMs);
-  timers.advance(heartbeatPeriodMs);
+  clock.advance(heartbeatPeriodMs);
+  clock.advance(heartbeatPeriodMs);
   t.match(
     [steady, leaving, stalled],
     [
@@ -46,34 +44,32 @@ t.test("a stream ends when its client leaves or stops reading, or the master is 
     ],
   );
   problem = "no quorum";
-  timers.advance(heartbeatPeriodMs);
+  clock.advance(heartbeatPeriodMs);
   t.match(steady, { heartbeats: 3, ended: true });
   t.equal(streams.subscribe(), undefined);
-  t.equal(timers.size, 0);
+  t.equal(clock.pendingTimers, 0);
 });
 
 t.test("heartbeats fall on multiples of the period, and a clock that jumps delays none", async (t) => {
-  const timers = new ManualTimers();
-  let nowMs = 1_000 * heartbeatPeriodMs + 100;
-  const client = subscriber(new HeartbeatStreams(systemPlatform, [], timers, { nowMs: () => nowMs }));
+  const clock = new FakeClock(1_000 * heartbeatPeriodMs + 100);
+  const client = subscriber(new HeartbeatStreams(systemPlatform, [], clock, clock));
   const nextGapMs = (): number => {
     const before = client.heartbeats;
     for (let gapMs = 1; gapMs < 10 * heartbeatPeriodMs; gapMs++) {
-      nowMs += 1;
-      timers.advance(1);
+      clock.advance(1);
       if (client.heartbeats > before) return gapMs;
     }
     return Infinity;
   };
   t.same([nextGapMs(), nextGapMs()], [heartbeatPeriodMs - 100, heartbeatPeriodMs]);
-  nowMs -= 1;
+  clock.stepWallClock(-1);
   t.same([nextGapMs(), nextGapMs()], [heartbeatPeriodMs, heartbeatPeriodMs + 1], "after a timer that fired early");
-  nowMs -= 500 * heartbeatPeriodMs + 200;
+  clock.stepWallClock(-500 * heartbeatPeriodMs - 200);
   t.same([nextGapMs(), nextGapMs(), nextGapMs()], [heartbeatPeriodMs, 200, heartbeatPeriodMs]);
 });
 
 t.test("the number of subscribers is bounded", async (t) => {
-  const streams = new HeartbeatStreams(systemPlatform, [], new ManualTimers());
+  const streams = new HeartbeatStreams(systemPlatform, [], new FakeClock());
   const all = Array.from({ length: subscribersMax }, () => subscriber(streams));
   t.equal(streams.subscribe(), undefined);
   all[0]!.disconnect.abort();

@@ -1,9 +1,10 @@
 // The `kubernetes` service names the masters that serve, and only those.
 import t from "tap";
 import { isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
-import { ManualClock, systemClock, type Clock } from "@triarch/base";
+import { systemClock, type Clock } from "@triarch/base";
 import { memoryStore } from "@triarch/etcd-server";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { masterLeasePrefix, masterLeases, masterLeaseTtlSeconds } from "../src/bootstrap/master-leases.ts";
 import { publishedAddress } from "../src/bootstrap/published-address.ts";
 import { startTestServer, until, type TestServer } from "./support/test-server.ts";
@@ -146,7 +147,7 @@ t.test("a master whose own lease has expired does not empty the endpoints", asyn
 });
 
 t.test("a master's lease is renewed without a write, and written again once it has expired", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const memory = memoryStore({ clock });
   const leases = masterLeases(memory, "192.0.2.1");
   await leases.renew();

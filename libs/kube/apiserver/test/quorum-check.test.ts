@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { quorumCheck } from "../src/server/quorum-check.ts";
-import { ManualTimers } from "./support/manual-timers.ts";
 
 const stepMs = 50;
 
 /** A check that is polled at every step, on a store with a heartbeat every 100 ms. */
 function start({ reportsContact = true } = {}) {
-  const timers = new ManualTimers();
+  const clock = new FakeClock();
   const store = { reads: 0, servesReads: true, hearsLeader: true };
   let contactAtMs = 0;
   const readBarrier = async () => {
@@ -16,14 +16,14 @@ function start({ reportsContact = true } = {}) {
     if (!store.servesReads) throw new Error("timed out");
     return 1;
   };
-  const contactAgeMs = reportsContact ? () => timers.clock.monotonicMs() - contactAtMs : undefined;
-  const check = quorumCheck(systemPlatform, { readBarrier }, { timers, contactAgeMs });
+  const contactAgeMs = reportsContact ? () => clock.monotonicMs() - contactAtMs : undefined;
+  const check = quorumCheck(systemPlatform, { readBarrier }, { timers: clock, contactAgeMs });
   /** Runs for `ms`, and returns the time of the first failure. */
   const run = async (ms: number) => {
     let failedAfterMs = Infinity;
     for (let elapsedMs = stepMs; elapsedMs <= ms; elapsedMs += stepMs) {
-      if (store.hearsLeader && timers.clock.monotonicMs() % 100 === 0) contactAtMs = timers.clock.monotonicMs();
-      timers.advance(stepMs);
+      if (store.hearsLeader && clock.monotonicMs() % 100 === 0) contactAtMs = clock.monotonicMs();
+      clock.advance(stepMs);
       await nextTurn();
       if (check.check() !== undefined) failedAfterMs = Math.min(failedAfterMs, elapsedMs);
     }

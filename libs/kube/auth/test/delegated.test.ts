@@ -1,6 +1,6 @@
 import t from "tap";
 import { delegatedAuth, kubeletAttributes } from "@triarch/auth";
-import { ManualClock } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 
 const attributes = (path: string) => kubeletAttributes({ nodeName: "n1", method: "GET", path });
 const metrics = attributes("/metrics/resource");
@@ -11,7 +11,7 @@ t.test("kubelet paths map to node subresources", async (t) => {
 });
 
 t.test("reviews are cached for a limited time and fail closed", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   let status: object | undefined = { authenticated: true, user: { username: "jo" }, allowed: true };
   const check = delegatedAuth({
     clock,

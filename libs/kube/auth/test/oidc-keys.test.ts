@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { SignJWT } from "jose";
 import t from "tap";
-import { ManualClock } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { oidcVerifier } from "../src/index.ts";
 
 const issuerUrl = "https://issuer.example";
@@ -20,7 +20,7 @@ function newKey(kid?: string) {
 }
 
 function providerOf(...keys: ReturnType<typeof newKey>[]) {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const provider = { keys, fetches: 0, clock };
   const getJson = async (url: string): Promise<unknown> => {
     if (!url.endsWith("/keys")) return { issuer: issuerUrl, jwks_uri: `${issuerUrl}/keys` };

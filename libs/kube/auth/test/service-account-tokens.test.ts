@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import t from "tap";
-import { ManualClock } from "@triarch/base";
 import { createSigningKey } from "@triarch/pki";
+import { FakeClock } from "@triarch/time";
 import { type BoundObject, serviceAccountTokens, type TokenClaims } from "../src/index.ts";
 
 const issuer = "https://issuer.example";
@@ -9,7 +9,7 @@ const robot: BoundObject = { name: "robot", uid: "u1" };
 const claims: TokenClaims = { namespace: "ns", serviceAccount: robot, audiences: [issuer], lifetimeSeconds: 600 };
 
 function tokensWith(signingKeyPem: string) {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const objects = new Map<string, { uid: string; deletedAtMs: number | undefined }>();
   objects.set("ServiceAccount/ns/robot", { uid: "u1", deletedAtMs: undefined });
   const tokens = serviceAccountTokens({

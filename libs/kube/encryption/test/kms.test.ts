@@ -4,12 +4,14 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { handle, serveGrpc } from "@triarch/local-grpc";
+import { FakeClock } from "@triarch/time";
 import { kmsMethods, PluginSeeds, transformerFor, type KmsSeeds } from "../src/index.ts";
 
 t.test("a plugin that is unhealthy or wrong", async (t) => {
   await using folder = await mkdtempDisposable(join(tmpdir(), "triarch-kms-"));
   const socket = join(folder.path, "s");
-  const state = { healthz: "ok", keyId: "1", decrypts: true, nowMs: 0 };
+  const state = { healthz: "ok", keyId: "1", decrypts: true };
+  const clock = new FakeClock();
   const server = await serveGrpc(socket, [
     handle(kmsMethods.status, () => ({ ...state, version: "v2" })),
     handle(kmsMethods.encrypt, ({ plaintext }) => ({ ciphertext: plaintext, keyId: state.keyId })),
@@ -17,7 +19,7 @@ t.test("a plugin that is unhealthy or wrong", async (t) => {
   ]);
   t.teardown(() => server.close());
   const provider = { provider: "kms", name: "p", endpoint: `unix://${socket}`, timeoutMs: 30_000 } as const;
-  const plugin = new PluginSeeds(provider, { monotonicMs: () => state.nowMs });
+  const plugin = new PluginSeeds(provider, clock);
   const seeds: KmsSeeds = {
     forWriting: () => plugin.forWriting(),
     unwrapped: (_provider, wrapped) => plugin.unwrapped(wrapped),
@@ -39,10 +41,11 @@ t.test("a plugin that is unhealthy or wrong", async (t) => {
   t.match(plugin.problem, "does not decrypt what it has encrypted");
   t.equal(plugin.keyId, "1");
 
-  Object.assign(state, { healthz: "sealed", nowMs: 179_000 });
+  state.healthz = "sealed";
+  clock.advance(179_000);
   await plugin.refresh();
   t.ok(transformer.toStorage("/a", utf8("pin")), "writes continue for three minutes");
-  state.nowMs = 180_000;
+  clock.advance(1_000);
   t.throws(() => transformer.toStorage("/a", utf8("pin")), /is down: it reports "sealed"/);
   t.equal(utf8Text(transformer.fromStorage("/a", stored).value), "pin");
 });

@@ -6,7 +6,7 @@ import packet from "dns-packet";
 import fc from "fast-check";
 import t from "tap";
 import type { EndpointSlice, ServiceSpec } from "@triarch/apimachinery";
-import { ManualClock, seededRng } from "@triarch/base";
+import { seededRng } from "@triarch/base";
 import {
   Forwarder,
   parseNameServers,
@@ -17,6 +17,7 @@ import {
   type Resolution,
   type ResolverOptions,
 } from "@triarch/dns";
+import { FakeClock } from "@triarch/time";
 
 const host = "127.0.0.1";
 const svc = (name: string): string => `${name}.prod.svc.k8s.test`;
@@ -51,7 +52,7 @@ const upstream = await serve(({ name }) => {
     answers: ips.map((data) => ({ type: "A", name, ttl: 20, data })),
   });
 });
-const clock = new ManualClock();
+const clock = new FakeClock();
 const forwarder = new Forwarder({
   clock,
   timeoutMs: 30_000,

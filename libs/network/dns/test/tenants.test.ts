@@ -3,8 +3,9 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import packet from "dns-packet";
 import t from "tap";
-import { ManualClock, seededRng } from "@triarch/base";
+import { seededRng } from "@triarch/base";
 import { Forwarder, rcodes, resolveQuestion, respondToMessage, type ResolverOptions } from "@triarch/dns";
+import { FakeClock } from "@triarch/time";
 import { ClientShares, ClientTurns } from "../src/client-shares.ts";
 
 t.test("a query reads only the ports that its response can hold", async (t) => {
@@ -59,7 +60,7 @@ t.test("lookups in a silent domain leave places for another pod", async (t) => {
   const servers = (name: string) => [
     { host: "127.0.0.1", port: (name === "good.test" ? upstream : silent).address().port },
   ];
-  const forwarder = new Forwarder({ clock: new ManualClock(), servers, timeoutMs: 3_000 });
+  const forwarder = new Forwarder({ clock: new FakeClock(), servers, timeoutMs: 3_000 });
   const flood = Array.from({ length: 2_000 }, (_, i) => forwarder.resolve({ type: "A", name: `${i}.test` }, "tenant"));
   t.equal((await forwarder.resolve({ type: "A", name: "good.test" }, "other")).rcode, rcodes.noError);
   await Promise.all(flood);

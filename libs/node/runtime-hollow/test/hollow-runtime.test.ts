@@ -1,8 +1,8 @@
 import { text } from "node:stream/consumers";
 import t from "tap";
-import { ManualClock } from "@triarch/base";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
+import { FakeClock } from "@triarch/time";
 
 const sandboxConfig = (name: string, more: Partial<SandboxConfig> = {}): SandboxConfig => ({
   pod: { uid: `uid-${name}`, namespace: "default", name },
@@ -35,7 +35,7 @@ const containerConfig: ContainerConfig = {
 };
 
 t.test("a pod's life", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const runtime = createHollowRuntime({ clock, nodeName: "n1" });
   const changes: string[] = [];
   const stop = new AbortController();
@@ -63,7 +63,7 @@ t.test("a pod's life", async (t) => {
 });
 
 t.test("addresses: all of the network, none twice, reused late", async (t) => {
-  const runtime = createHollowRuntime({ clock: new ManualClock(), nodeName: "n1" });
+  const runtime = createHollowRuntime({ clock: new FakeClock(), nodeName: "n1" });
   runtime.setPodCidr("10.9.8.248/29");
   const make = async (name: string): Promise<string> => (await runtime.createSandbox(sandboxConfig(name))).ip ?? "";
   const first = await runtime.createSandbox(sandboxConfig("0"));

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
-import { ManualClock } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import type { CommandRequest, CommandStreams, TerminalSize } from "../src/index.ts";
 import { HandTimers, startTestKubelet } from "./support/test-kubelet.ts";
 
@@ -167,7 +167,7 @@ t.test("invalid requests are rejected before the upgrade, in plain HTTP", async 
 
 t.test("an idle session is closed, and pings do not count as activity", async (t) => {
   const timers = new HandTimers();
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const at = await startTestKubelet(t, { run: talk }, { timers, clock, idleTimeoutMs: 60_000 });
   const { socket, send, texts, closed } = await open(t, at, all, "v5.channel.k8s.io");
   while (timers.running === 0) await once(socket, "message");

@@ -1,6 +1,7 @@
 import t from "tap";
-import { ManualClock, systemTimers } from "@triarch/base";
+import { systemTimers } from "@triarch/base";
 import { OperationError } from "@triarch/operation";
+import { FakeClock } from "@triarch/time";
 import { Jobs, type JobContext } from "../src/actions/jobs.ts";
 import { cachedRead, SharedResource } from "../src/cluster/lifetime.ts";
 
@@ -21,7 +22,7 @@ t.test("a resource is shared, and closes after its last user unless another come
 });
 
 t.test("a read is shared while it is in flight and while it is fresh", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   let reads = 0;
   const read = cachedRead(
     clock,

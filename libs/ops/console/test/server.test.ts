@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import t from "tap";
 import { WebSocket } from "ws";
-import { ManualClock } from "@triarch/base";
 import { sessionRejectedCode, socketProtocol } from "@triarch/console-model";
+import { FakeClock } from "@triarch/time";
 import { startConsole } from "../src/index.ts";
 import { linkLifetimeMs, Sessions } from "../src/server/sessions.ts";
 
@@ -83,7 +83,7 @@ t.test("the socket needs a session and the page's origin", async (t) => {
 });
 
 t.test("a link expires", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const sessions = new Sessions(clock);
   const [early, late] = [sessions.invite(), sessions.invite()];
   clock.advance(linkLifetimeMs);

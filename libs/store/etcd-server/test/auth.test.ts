@@ -1,7 +1,7 @@
 import { generateKeyPairSync, createHmac } from "node:crypto";
 import t from "tap";
-import { ManualClock } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { Jwt } from "../src/auth/jwt.ts";
 import { Passwords, passwordsPendingMax } from "../src/auth/passwords.ts";
 import { indexOfToken, SimpleTokens, simpleTokensMax, simpleTokenTtlMs } from "../src/auth/simple-tokens.ts";
@@ -13,7 +13,7 @@ t.setTimeout(60_000);
 const rejectedAs = (code: string): Error => Object.assign(new Error(), { failure: { code } });
 
 t.test("a token lives on while it is used, and no longer", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const tokens = new SimpleTokens({ clock });
   tokens.add("a.1", "anna");
   tokens.add("b.2", "otto");
@@ -28,7 +28,7 @@ t.test("a token lives on while it is used, and no longer", async (t) => {
 });
 
 t.test("tokens of one user, of all, and past the bound", async (t) => {
-  const tokens = new SimpleTokens({ clock: new ManualClock() });
+  const tokens = new SimpleTokens({ clock: new FakeClock() });
   tokens.add("a.1", "anna");
   tokens.add("a.2", "anna");
   tokens.add("b.3", "otto");
@@ -66,7 +66,7 @@ t.test("signed tokens: of each kind of key, and not after their time", async (t)
     ["HS384", secret],
   ];
   for (const [algorithm, keys] of kinds) {
-    const clock = new ManualClock();
+    const clock = new FakeClock();
     const jwt = new Jwt({ kind: "jwt", algorithm, ...keys, ttlSeconds: 60 }, clock);
     const token = jwt.issue(anna);
     t.strictSame(jwt.identityOf(token), anna, algorithm);
@@ -76,7 +76,7 @@ t.test("signed tokens: of each kind of key, and not after their time", async (t)
 });
 
 t.test("signed tokens: forged tokens are invalid", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const jwt = new Jwt({ kind: "jwt", algorithm: "RS256", ...rsa }, clock);
   const token = jwt.issue(anna);
   const [header = "", body = "", signature = ""] = token.split(".");
@@ -114,7 +114,7 @@ t.test("signed tokens: forged tokens are invalid", async (t) => {
 });
 
 t.test("signed tokens: unsuitable keys are rejected at startup", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   t.throws(() => new Jwt({ kind: "jwt", algorithm: "ES256", ...rsa }, clock), /needs ec/);
   t.throws(() => new Jwt({ kind: "jwt", algorithm: "RS256", publicKey: "no key" }, clock));
   const reader = new Jwt({ kind: "jwt", algorithm: "RS256", publicKey: rsa.publicKey }, clock);

@@ -18,9 +18,10 @@ import {
 import { generateAgeKey } from "@triarch/backup";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
-import { resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
+import { resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
 
 const timeout = 110_000;
 t.setTimeout(timeout);
@@ -43,8 +44,8 @@ async function startServer(t: Test) {
     bundleFile: join(root, "bundle.json"),
   };
   const backupLimits = { cutIntervalMs: 0, directoryAuditMs: 0, bucketAuditMs: 1_000, extraSnapshotPauseMs: 0 };
-  const clock = new SteppedClock();
-  const cluster = await LocalCluster.start(t, 1, { installation, backupLimits, clock });
+  const clock = new FakeClock(Date.UTC(2026, 10, 21));
+  const cluster = await LocalCluster.start(t, 1, { installation, backupLimits, clock: wallClockOf(clock) });
   const { server, name } = await cluster.leader();
   const { content, recipient } = await generateAgeKey();
   mkdirSync(join(pki, "ledger.d"), { recursive: true });
@@ -98,7 +99,7 @@ async function startServer(t: Test) {
       return (await records()).proposal;
     },
     nextSnapshot: async () => {
-      clock.stepMs += 3_600_000;
+      clock.stepWallClock(3_600_000);
       await resultFrom(server, clock.nowMs());
     },
     [Symbol.asyncDispose]: async () => {
@@ -122,7 +123,7 @@ t.test("a lost segment or snapshot is reported as a gap, and a new chain starts"
   for (const [what, accident] of Object.entries(accidents)) {
     await server.archived();
     const revision = await server.archived();
-    server.clock.stepMs += 1_000;
+    server.clock.stepWallClock(1_000);
     const nowMs = server.clock.nowMs();
     accident(await catalog());
     await until(async () => (await server.destination(directory))?.restorableFromMs === nowMs);
@@ -205,7 +206,7 @@ t.test("what the bucket loses is uploaded again, or else a new chain starts", { 
     t.ok(bucket.sizes.has(name));
   }
   t.equal((await server.records()).gap, undefined);
-  server.clock.stepMs += 1_000;
+  server.clock.stepWallClock(1_000);
   rmSync(join(directory, segment));
   bucket.sizes.delete(segment);
   await until(async () => (await server.destination("s3://vault"))?.restorableFromMs === server.clock.nowMs());

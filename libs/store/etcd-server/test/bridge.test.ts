@@ -1,13 +1,14 @@
 import { MessageChannel } from "node:worker_threads";
 import t from "tap";
-import { ManualClock, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { connectStore, serveStore, untakenBytesMax } from "../src/index.ts";
 import { memoryEtcdServer } from "./memory-etcd-server.ts";
 import { failsWith, storeClientContract } from "./store-client-contract.ts";
 import { WatchRecorder } from "./watch-recorder.ts";
 
 storeClientContract("bridge", async () => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const { server } = memoryEtcdServer(clock);
   const { port1, port2 } = new MessageChannel();
   serveStore(port1, server);
@@ -15,7 +16,7 @@ storeClientContract("bridge", async () => {
 });
 
 t.test("the store's end notifies the client when it stops", async (t) => {
-  const { server, store } = memoryEtcdServer(new ManualClock());
+  const { server, store } = memoryEtcdServer(new FakeClock());
   const { port1, port2 } = new MessageChannel();
   const served = serveStore(port1, server);
   const client = connectStore(port2);
@@ -31,7 +32,7 @@ t.test("the store's end notifies the client when it stops", async (t) => {
 });
 
 t.test("a list longer than a page arrives whole", async (t) => {
-  const { server, store } = memoryEtcdServer(new ManualClock());
+  const { server, store } = memoryEtcdServer(new FakeClock());
   for (let i = 0; i < 11_000; i++) {
     await store.put({ key: `/p/${String(i).padStart(5, "0")}`, value: utf8(`${i}`), expectedModRevision: 0 });
   }
@@ -49,7 +50,7 @@ t.test("a list longer than a page arrives whole", async (t) => {
 });
 
 t.test("a list of large rows crosses in messages of a bounded size", async (t) => {
-  const { server, store } = memoryEtcdServer(new ManualClock());
+  const { server, store } = memoryEtcdServer(new FakeClock());
   const value = new Uint8Array(10_000).fill(7);
   for (let i = 0; i < 300; i++) await store.put({ key: `/p/${1000 + i}`, value, expectedModRevision: 0 });
   await store.put({ key: "/p/2000", value: new Uint8Array(600_000).fill(8), expectedModRevision: 0 });
@@ -70,7 +71,7 @@ t.test("a list of large rows crosses in messages of a bounded size", async (t) =
 });
 
 t.test("a side that does not read is not sent more than the bound, and loses nothing", async (t) => {
-  const { server, store } = memoryEtcdServer(new ManualClock());
+  const { server, store } = memoryEtcdServer(new FakeClock());
   const { port1, port2 } = new MessageChannel();
   const relay = new MessageChannel();
   let passedBytes = 0;

@@ -1,10 +1,10 @@
 import t from "tap";
-import { ManualClock } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { DiskHealth } from "../src/server/disk-health.ts";
 
 t.test("a sync that waits for a busy thread does not make the disk slow", async (t) => {
   const isSlowWith = (idleMsPerSync: number): boolean => {
-    const clock = new ManualClock();
+    const clock = new FakeClock();
     const disk = new DiskHealth(clock);
     for (let sync = 1; sync <= 20; sync++) {
       clock.advance(300);

@@ -1,7 +1,8 @@
 import t from "tap";
-import { systemTimers, utf8, utf8Text } from "@triarch/base";
+import { utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import type { BucketRow } from "@triarch/store-level";
+import { FakeClock } from "@triarch/time";
 import { Flusher, flushPauseMs, type AppliedPosition } from "../src/server/flusher.ts";
 
 /** A disk whose writes complete only when the test releases them. */
@@ -60,7 +61,7 @@ t.test("changes that accumulate during a write form the next batch, in order, wi
 });
 
 t.test("a batch is written after a pause, unless many bytes are queued or a flush is requested", async (t) => {
-  const waits: { readonly ms: number; readonly end: () => void }[] = [];
+  const clock = new FakeClock();
   const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   const written: number[] = [];
   const flusher = new Flusher(systemPlatform, {
@@ -68,13 +69,7 @@ t.test("a batch is written after a pause, unless many bytes are queued or a flus
     durable: at(0),
     onFlushed: () => undefined,
     onFailed: (error) => t.fail("failed", { error }),
-    timers: {
-      ...systemTimers,
-      after: (ms, end) => {
-        waits.push({ ms, end });
-        return { cancel: () => undefined };
-      },
-    },
+    timers: clock,
   });
   flusher.add([row("a")], at(1));
   await nextTurn();
@@ -82,12 +77,10 @@ t.test("a batch is written after a pause, unless many bytes are queued or a flus
   flusher.add([row("b")], at(2));
   await nextTurn();
   t.strictSame(written, [1], "the second waits");
-  t.strictSame(
-    waits.map(({ ms }) => ms),
-    [flushPauseMs],
-  );
-  waits[0]?.end();
-  await nextTurn();
+  t.equal(clock.pendingTimers, 1);
+  await clock.pass(flushPauseMs - 1);
+  t.strictSame(written, [1]);
+  await clock.pass(1);
   t.strictSame(written, [1, 2]);
 
   flusher.add([row("c")], at(3));
@@ -100,7 +93,7 @@ t.test("a batch is written after a pause, unless many bytes are queued or a flus
   flusher.add([{ ...row("e"), value: new Uint8Array(2 ** 20) }], at(5));
   await nextTurn();
   t.strictSame(written, [1, 2, 3, 4, 5], "much waits");
-  waits.at(-1)?.end();
+  clock.advance(flushPauseMs);
   await flusher.flush();
 });
 

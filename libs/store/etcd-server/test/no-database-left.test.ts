@@ -1,9 +1,10 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { ManualClock, utf8, type Timers } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { memberDataDir } from "../src/index.ts";
 import { reseed } from "../src/server/reseed.ts";
 import { LocalCluster } from "./local-cluster.ts";
@@ -57,16 +58,7 @@ t.test("a waiting member logs advice for the operator every ten seconds", async 
   const logger = new Proxy(silentLogger, {
     get: (target, name) => (name === "error" ? error : (Reflect.get(target, name) as unknown)),
   });
-  const clock = new ManualClock();
-  let tick = (): void => void t.fail("no caller is waiting");
-  let isCancelled = false;
-  const timers: Pick<Timers, "every"> = {
-    every: (intervalMs, run) => {
-      t.equal(intervalMs, 10_000);
-      tick = run;
-      return { cancel: () => void (isCancelled = true) };
-    },
-  };
+  const clock = new FakeClock();
   const callOff = new AbortController();
   const waiting = reseed(systemPlatform, {
     dir: memberDataDir(cluster.dir("m1")),
@@ -77,15 +69,14 @@ t.test("a waiting member logs advice for the operator every ten seconds", async 
     clusterId,
     logger,
     clock,
-    timers,
+    timers: clock,
     signal: callOff.signal,
   });
   clock.advance(10_000);
-  tick();
   const [fields, text] = lines[0] ?? [];
   t.match(fields, { reason: "there is a log and no database", waitedSeconds: 10 });
   t.match(text, /no peer has sent a snapshot yet.*If all members log this.*triarch snapshot restore/);
   callOff.abort();
   await t.rejects(waiting, /cancelled/);
-  t.equal(isCancelled, true);
+  t.equal(clock.pendingTimers, 0);
 });

@@ -1,8 +1,9 @@
 import t from "tap";
-import { ManualClock, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import { anonymous } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { clusterIdOf, memberIdOf, memberIdText } from "../src/members/member-ids.ts";
 import type { Consensus } from "../src/server/consensus.ts";
 import type { Flusher } from "../src/server/flusher.ts";
@@ -19,7 +20,7 @@ t.test("member and cluster ids are those a default etcd gives itself", async (t)
 });
 
 t.test("request ids differ between members, requests and runs", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const ids = new RequestIds(0x1234n, clock);
   const first = ids.next();
   t.equal(ids.next(), first + 1n);
@@ -30,7 +31,7 @@ t.test("request ids differ between members, requests and runs", async (t) => {
 });
 
 t.test("a pending proposal ends applied, overtaken by a later term, or timed out", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const pending = new PendingProposals({ clock, timeoutMs: 7_000 });
   const code = (promise: Promise<unknown>): Promise<string> =>
     promise.then(
@@ -63,7 +64,7 @@ t.test("a pending proposal ends applied, overtaken by a later term, or timed out
 });
 
 t.test("a write waits for a leader, and again when Raft drops it unproposed", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const pending = new PendingProposals({ clock, timeoutMs: 7_000 });
   const leader = new LeaderWaiter(clock);
   const proposed: Uint8Array[] = [];

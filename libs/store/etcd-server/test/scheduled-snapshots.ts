@@ -1,6 +1,7 @@
-// Shared helpers for tests of scheduled snapshots: a steppable wall clock, the schedule's key and the result of a run.
+// Shared helpers for tests of scheduled snapshots: a fake wall clock, the schedule's key and the result of a run.
 import { readdirSync } from "node:fs";
 import { systemClock, utf8, utf8Text, type Clock } from "@triarch/base";
+import type { FakeClock } from "@triarch/time";
 import {
   encodeSchedule,
   lastSnapshotKey,
@@ -11,17 +12,9 @@ import {
 } from "../src/index.ts";
 import { nextPoll } from "./local-cluster.ts";
 
-/** Steps only the wall clock. Leases and timeouts are unaffected. */
-export class SteppedClock implements Clock {
-  stepMs = 0;
-
-  nowMs(): number {
-    return Date.UTC(2026, 10, 21) + this.stepMs;
-  }
-
-  monotonicMs(): number {
-    return systemClock.monotonicMs();
-  }
+/** The wall clock of `clock`. Leases and timeouts stay on real time. */
+export function wallClockOf(clock: FakeClock): Clock {
+  return { ...systemClock, nowMs: () => clock.nowMs() };
 }
 
 export async function setSchedule(server: EtcdServer, schedule: SnapshotSchedule | undefined): Promise<void> {

@@ -2,15 +2,16 @@ import { randomBytes } from "node:crypto";
 import { basename, join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { restoreIntoDataDir } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { filesIn, resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
+import { filesIn, resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
 
 t.setTimeout(60_000);
 
 t.test("only the leader saves, verifies and prunes snapshots, and a new leader continues", async (t) => {
-  const clock = new SteppedClock();
-  const cluster = await LocalCluster.start(t, 3, { clock });
+  const clock = new FakeClock(Date.UTC(2026, 10, 21));
+  const cluster = await LocalCluster.start(t, 3, { clock: wallClockOf(clock) });
   const directory = join(t.testdirName, "backup");
   const intervalMs = 3_600_000;
   const first = await cluster.leader();
@@ -25,13 +26,13 @@ t.test("only the leader saves, verifies and prunes snapshots, and a new leader c
   await cluster.stop(first.name);
   const second = await cluster.leader();
   t.strictSame(await resultFrom(second.server, 0), firstResult, "the next is not due yet");
-  clock.stepMs += intervalMs;
+  clock.stepWallClock(intervalMs);
   const two = await resultFrom(second.server, clock.nowMs());
   t.match(two, { member: second.name });
   t.strictSame(filesIn(directory), [basename(two.file ?? "?")], "one is kept");
 
   await setSchedule(second.server, undefined);
-  clock.stepMs += 10 * intervalMs;
+  clock.stepWallClock(10 * intervalMs);
   await setSchedule(second.server, { intervalMs, directory: join(two.file ?? "", "below"), keepCount: 1 });
   t.match(await resultFrom(second.server, clock.nowMs()), { error: /ENOTDIR/ });
   t.strictSame(filesIn(directory), [basename(two.file ?? "?")], "nothing came or went while it was stopped");

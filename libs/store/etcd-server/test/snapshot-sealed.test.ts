@@ -4,16 +4,17 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { createRegistry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { restoreIntoDataDir } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { filesIn, resultFrom, setSchedule, SteppedClock } from "./scheduled-snapshots.ts";
+import { filesIn, resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
 
 t.setTimeout(60_000);
 
 t.test("snapshots are encrypted; a failure is reported and deletes no older snapshot", async (t) => {
-  const clock = new SteppedClock();
+  const clock = new FakeClock(Date.UTC(2026, 10, 21));
   const registry = createRegistry("test");
-  const cluster = await LocalCluster.start(t, 1, { clock, registry });
+  const cluster = await LocalCluster.start(t, 1, { clock: wallClockOf(clock), registry });
   const dir = t.testdirName;
   const keyFile = join(dir, "key");
   writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
@@ -30,7 +31,7 @@ t.test("snapshots are encrypted; a failure is reported and deletes no older snap
   await restoreIntoDataDir({ ...restore, keyFile });
 
   await setSchedule(server, { ...schedule, keyFile: join(dir, "none") });
-  clock.stepMs += 20_000;
+  clock.stepWallClock(20_000);
   const bad = await resultFrom(server, clock.nowMs());
   t.match(bad, { error: /key file cannot be read/, goodAtMs: good.atMs });
   const metrics = await registry.metrics();

@@ -1,6 +1,6 @@
-import { ManualClock } from "@triarch/base";
 import { silentLogger } from "@triarch/telemetry";
 import t from "tap";
+import { FakeClock } from "@triarch/time";
 import { Alarms } from "../src/server/alarms.ts";
 import { SpaceGuard } from "../src/server/space-guard.ts";
 import { SpaceController } from "../src/server/space-controller.ts";
@@ -16,7 +16,7 @@ t.test("on a full disk, the files are rewritten after each new delete, even if t
     state: { alarms },
     logger: silentLogger,
     flusher: written,
-    guard: new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() }),
+    guard: new SpaceGuard({ quotaBytes: 1000, clock: new FakeClock() }),
     diskMonitor: { rejectsWrites: true, check: () => Promise.resolve() },
     maintenance: {
       liveBytes: () => 2000,

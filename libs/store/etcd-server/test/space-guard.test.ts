@@ -1,12 +1,12 @@
-import { ManualClock } from "@triarch/base";
 import t from "tap";
+import { FakeClock } from "@triarch/time";
 import { clearHoldMs, costOfTxn, SpaceGuard, type SpaceReading } from "../src/server/space-guard.ts";
 
 const disk = { freeBytes: 1e12, diskBytes: 2e12 };
 const size = (databaseBytes: number): SpaceReading => ({ databaseBytes, ...disk });
 
 t.test("warns once, raises the alarm at the quota, and clears it after a delay below 90 %", (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const guard = new SpaceGuard({ quotaBytes: 1000, clock });
   t.equal(guard.measured(size(700), false).kind, "fine");
   t.equal(guard.measured(size(800), false).kind, "warn");
@@ -30,7 +30,7 @@ t.test("warns once, raises the alarm at the quota, and clears it after a delay b
 });
 
 t.test("a write rejected just below the quota raises the alarm, once", (t) => {
-  const guard = new SpaceGuard({ quotaBytes: 1000, clock: new ManualClock() });
+  const guard = new SpaceGuard({ quotaBytes: 1000, clock: new FakeClock() });
   guard.measured(size(950), false);
   t.ok(guard.admits(999));
   t.equal(guard.measured(size(950), false).kind, "fine");
@@ -42,7 +42,7 @@ t.test("a write rejected just below the quota raises the alarm, once", (t) => {
 });
 
 t.test("a member that rejected nothing raises the alarm once the largest request no longer fits", async (t) => {
-  const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new ManualClock() });
+  const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new FakeClock() });
   t.equal(guard.measured(size(1e9 - 1.6e6), false).kind, "warn");
   t.equal(guard.measured(size(1e9 - 1.5e6), false).kind, "raise");
 });
@@ -51,7 +51,7 @@ t.test(
   "the reserves are bounded, and start at the size that raised the alarm if that is above the quota",
   async (t) => {
     for (const raisedAtBytes of [1e9, 3e9]) {
-      const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new ManualClock() });
+      const guard = new SpaceGuard({ quotaBytes: 1e9, clock: new FakeClock() });
       guard.measured(size(raisedAtBytes), false);
       guard.measured(size(raisedAtBytes + 5e7), true);
       t.ok(guard.admitsToReserve(raisedAtBytes + 1e8 - 1, "cleanup"));

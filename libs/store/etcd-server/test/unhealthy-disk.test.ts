@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { ManualClock, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import { startRaftNode } from "@triarch/raft-node";
+import { FakeClock } from "@triarch/time";
 import { nodeWalDisk } from "@triarch/wal";
 import type { EtcdServer } from "../src/index.ts";
 import { DiskHealth, headroomBytesMax } from "../src/server/disk-health.ts";
@@ -37,7 +38,7 @@ async function moveToSmallDisk(t: Test, cluster: LocalCluster) {
 }
 
 t.test("full and slow are reported without flapping", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const disk = new DiskHealth(clock);
   const fullAt = (headrooms: number) => {
     disk.recordSpace({ freeBytes: headrooms * headroomBytesMax, diskBytes: 1e12 });

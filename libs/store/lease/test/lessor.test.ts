@@ -1,5 +1,6 @@
 import t from "tap";
-import { hex, ManualClock, seededRng } from "@triarch/base";
+import { hex, seededRng } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { decodeLeaseRow, encodeLeaseRow, LeaseError, Lessor, pickLeaseId } from "../src/index.ts";
 
 const outcome = (run: () => unknown): string => {
@@ -12,8 +13,8 @@ const outcome = (run: () => unknown): string => {
   }
 };
 
-const primary = (): { clock: ManualClock; lessor: Lessor } => {
-  const clock = new ManualClock();
+const primary = (): { clock: FakeClock; lessor: Lessor } => {
+  const clock = new FakeClock();
   const lessor = new Lessor({ clock });
   lessor.promote(0);
   return { clock, lessor };
@@ -42,7 +43,7 @@ t.test("grant: minimum and maximum TTL, duplicates, the row", async (t) => {
 });
 
 t.test("only the primary expires and renews leases, and reports an expired lease as gone", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const lessor = new Lessor({ clock });
   lessor.grant({ id: 1n, ttlSeconds: 10 });
   clock.advance(1_000_000);
@@ -120,7 +121,7 @@ t.test("leases are listed by expiry; taking the expired is bounded", async (t) =
 });
 
 t.test("a promotion spreads out leases that would expire together", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const lessor = new Lessor({ clock });
   for (let id = 1n; id <= 2500n; id++) lessor.grant({ id, ttlSeconds: 10 });
   lessor.promote(0);

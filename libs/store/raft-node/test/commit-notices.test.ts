@@ -1,7 +1,8 @@
 // An append that only announces a commit may wait for the next append, unless a follower is waiting for it.
 import t from "tap";
-import { emptyBytes, ManualClock, systemTimers, type Timers } from "@triarch/base";
+import { emptyBytes, systemTimers, type Timers } from "@triarch/base";
 import { makeMessage, type Message } from "@triarch/raft";
+import { FakeClock } from "@triarch/time";
 import { commitNoticeDelayMs } from "../src/limits.ts";
 import { CommitNotices } from "../src/node/commit-notices.ts";
 
@@ -11,7 +12,7 @@ const append = (index: number, commit: number): Message =>
 
 /** A leader that has just announced commit 1 to member 2. */
 function leader() {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const waits = new Set<() => void>();
   const after: Timers["after"] = (_delayMs, run) => {
     waits.add(run);

@@ -1,12 +1,13 @@
 import t from "tap";
+import { FakeClock } from "@triarch/time";
 import { defaultTiming } from "../src/limits.ts";
 import { LeaderSilence } from "../src/node/leader-silence.ts";
 
 function follower() {
-  let nowMs = 0;
-  const silence = new LeaderSilence(defaultTiming, { nowMs: () => nowMs, monotonicMs: () => nowMs });
+  const clock = new FakeClock();
+  const silence = new LeaderSilence(defaultTiming, clock);
   silence.follow(1n, 1);
-  const pause = (ms: number) => void (nowMs += ms);
+  const pause = (ms: number) => clock.advance(ms);
   const tick = () => (pause(50), silence.tick());
   const hear = (term = 1) => silence.received({ type: "MsgHeartbeat", term });
   return {

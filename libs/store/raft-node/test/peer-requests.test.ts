@@ -1,5 +1,6 @@
 import t from "tap";
-import { ManualClock, utf8, utf8Text } from "@triarch/base";
+import { utf8, utf8Text } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { transportLimits } from "../src/limits.ts";
 import { PeerRequests, PeerRequestHandler } from "../src/transport/peer-requests.ts";
 import { RaftNodeError } from "../src/index.ts";
@@ -44,7 +45,7 @@ t.test("peer requests get replies; a failed handler and a stopped member are rep
 });
 
 t.test("replies match their requests in any order, and late or foreign ones are ignored", async (t) => {
-  const questions = new PeerRequests(new ManualClock());
+  const questions = new PeerRequests(new FakeClock());
   const sent: Uint8Array[] = [];
   const send = (peer: bigint): Promise<Uint8Array> =>
     questions.ask({ peer, payload: utf8("q"), timeoutMs: 10, send: (bytes) => sent.push(bytes) > 0 });
@@ -68,7 +69,7 @@ t.test("replies match their requests in any order, and late or foreign ones are 
 });
 
 t.test("beyond questionsMax a peer request fails immediately, on either side", async (t) => {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const questions = new PeerRequests(clock);
   const send = (): Promise<Uint8Array> =>
     questions.ask({ peer: 2n, payload: utf8("q"), timeoutMs: 10, send: () => true });

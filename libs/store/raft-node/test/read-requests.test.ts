@@ -1,11 +1,12 @@
 import t from "tap";
-import { assertDefined, ManualClock, seededRng } from "@triarch/base";
+import { assertDefined, seededRng } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 import { ReadRequests } from "../src/node/read-requests.ts";
 
 const leader = 2n;
 
 function newReads() {
-  const clock = new ManualClock();
+  const clock = new FakeClock();
   const reads = new ReadRequests({ clock, rng: seededRng(1), memberId: 1n, timeoutMs: 1_000, retryMs: 500 });
   return { reads, clock, send: () => assertDefined(reads.next(leader), "a request is due") };
 }

@@ -1,14 +1,14 @@
 import t from "tap";
 import type { Logger } from "@triarch/telemetry";
 import { silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { RejectionLog, rejectionRepeatMs, rejectionsMax } from "../src/transport/rejection-log.ts";
 
 function rejectionLog(): { log: RejectionLog; lines: object[]; pass: (ms: number) => void } {
   const lines: object[] = [];
-  let nowMs = 0;
   const logger: Logger = { ...silentLogger, warn: (fields, text) => lines.push({ ...fields, text }) };
-  const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs };
-  return { log: new RejectionLog(clock, logger), lines, pass: (ms) => (nowMs += ms) };
+  const clock = new FakeClock();
+  return { log: new RejectionLog(clock, logger), lines, pass: (ms) => clock.advance(ms) };
 }
 
 t.test("an identical rejection is logged once a minute, with its repeat count", (t) => {

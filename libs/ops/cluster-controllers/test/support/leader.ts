@@ -1,22 +1,23 @@
 // The controllers of a leading server, on ports in memory and a clock that moves with each pass.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ManualClock, seededRng, utf8 } from "@triarch/base";
+import { seededRng, utf8 } from "@triarch/base";
 import type { EtcdClient } from "@triarch/etcd-grpc";
 import { keyringDigest, type Topology } from "@triarch/host-files";
 import { emptyKeyring, type HostReport, type Keyring, type Quorum } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
 import { createCa, type LedgerEntry } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { ClusterObjects, type ControllerPorts } from "../../src/index.ts";
 import { MemoryApi } from "./memory-api.ts";
 
 const storeId = "f00d";
-const ca = await createCa({ commonName: "ca", nowMs: new ManualClock().nowMs(), validityDays: 365 });
+const ca = await createCa({ commonName: "ca", nowMs: new FakeClock().nowMs(), validityDays: 365 });
 
 export class Leader {
   supervisorLog: string | undefined;
   readonly api = new MemoryApi();
-  readonly clock = new ManualClock();
+  readonly clock = new FakeClock();
   readonly log: string[] = [];
   /** Calls of the store and of programs, such as `moveLeader 2`. */
   readonly effects: string[] = [];
