@@ -77,6 +77,11 @@ class Machine {
     return backupRecordsOf((await this.server.range({ key, rangeEnd: prefixEnd(key) })).kvs);
   }
 
+  /** A member reports on its directory some time after it has written the files of a new series. */
+  destination() {
+    return until(async () => (await this.records()).destinations[0]);
+  }
+
   async put(prefix: string, count = 1): Promise<number> {
     let revision = 0;
     for (let i = 0; i < count; i++)
@@ -170,7 +175,7 @@ t.test("a reverted store starts a history, and the abandoned one stays restorabl
   const keys = await site.latest();
   t.same([keys.length, keys.filter((key) => key.startsWith("abandoned"))], [62, []], "also beyond the old revision");
   t.equal((await site.latest(first.id)).length, 31, "although only one snapshot is to be kept");
-  t.match((await machine.records()).destinations, [{ runningHistories: undefined, otherHistories: undefined }]);
+  t.match(await machine.destination(), { runningHistories: undefined, otherHistories: undefined });
   await machine.stop();
 });
 
@@ -223,8 +228,8 @@ for (const continuous of [true, false]) {
       t.same(await site.latest(other), ["clone-0", "clone-1", "clone-2"]);
     }
     await clone.stop();
-    await until(async () => (await machine.records()).destinations[0]?.runningHistories === undefined);
-    t.ok((await machine.records()).destinations[0]?.otherHistories?.includes(other!), "its files still need a choice");
+    await until(async () => (await machine.destination()).runningHistories === undefined);
+    t.ok((await machine.destination()).otherHistories?.includes(other!), "its files still need a choice");
     await machine.stop();
   });
 }
