@@ -28,7 +28,7 @@ function isFresh() {
   try {
     const { startedAtMs, files } = JSON.parse(readFileSync(stampFile, "utf8"));
     statSync(join(top, "dist/cli.js"));
-    return files.every((file) => statSync(join(top, file)).ctimeMs < startedAtMs);
+    return files.every((file) => statSync(`${top}/${file}`).ctimeMs < startedAtMs);
   } catch {
     return false; // There was no build, or a source has been removed.
   }

@@ -34,6 +34,34 @@ export const deferredDockerModules: Plugin = {
 };
 
 /**
+ * Most commands import these CommonJS libraries with a package of ours, and never call them. Each is evaluated when
+ * one of its exports is first used.
+ */
+export function lazyLibraries(top: string): Plugin {
+  const require = createRequire(join(top, "package.json"));
+  const standIn = (name: string): string => {
+    if (name === "dockerode")
+      return `module.exports = function (...args) { return new (require("dockerode"))(...args); };`;
+    const getters = Object.keys(require(name) as object).map(
+      (key) => `get ${key}() { return require("${name}").${key}; }`,
+    );
+    return `module.exports = { ${getters.join(",")} };`;
+  };
+  return {
+    name: "lazy-libraries",
+    setup(build) {
+      build.onResolve({ filter: /^(dockerode|fast-jwt|yaml)$/ }, ({ path, importer }) =>
+        importer.endsWith(".ts") ? { path, namespace: "lazy-library" } : undefined,
+      );
+      build.onLoad({ filter: /./, namespace: "lazy-library" }, ({ path }) => ({
+        contents: standIn(path),
+        resolveDir: top,
+      }));
+    },
+  };
+}
+
+/**
  * Importing a built-in as an ES module evaluates all of its lazy getters: `node:http` alone then loads Node's own
  * copy of undici. Through `require`, only the exports in use are loaded.
  */
@@ -43,7 +71,9 @@ export const lazyBuiltins: Plugin = {
     build.onResolve({ filter: /^node:(http|crypto|util|tls|process)$/ }, ({ path, kind }) =>
       kind === "import-statement" ? { path, namespace: "builtin", sideEffects: false } : undefined,
     );
-    build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
+    build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
+      contents: `module.exports = require("${path}");`,
+    }));
   },
 };
 
@@ -71,7 +101,10 @@ export function lazyUndici(top: string): Plugin {
       build.onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
         importer.endsWith(".ts") ? { path, namespace: "lazy-undici" } : undefined,
       );
-      build.onLoad({ filter: /./, namespace: "lazy-undici" }, () => ({ contents, resolveDir: dirname(require.resolve("undici")) }));
+      build.onLoad({ filter: /./, namespace: "lazy-undici" }, () => ({
+        contents,
+        resolveDir: dirname(require.resolve("undici")),
+      }));
     },
   };
 }

@@ -7,7 +7,7 @@
 import type { BytePool } from "@triarch/base";
 import protobuf from "protobufjs/minimal.js";
 import type { Reader, Writer } from "protobufjs/minimal.js";
-import { compileMessage } from "./compile.ts";
+import { compileMessage, type CompiledMessage } from "./compile.ts";
 import { DecodeError } from "./decode-error.ts";
 import type { Field } from "./fields.ts";
 import type { JsonValue } from "./json.ts";
@@ -64,13 +64,16 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
   const ordered: AnyField[] = Object.entries(fields as unknown as Fields)
     .map(([key, field]) => ({ key, field, jsonName: jsonNames[key] ?? snakeCase(key) }))
     .sort((left, right) => left.field.number - right.field.number);
-  const { zero, create, write, fill } = compileMessage(ordered);
+  // A program defines every message of etcd's API, and most programs use few of them.
+  let compiled: CompiledMessage | undefined;
+  const functions = (): CompiledMessage => (compiled ??= compileMessage(ordered));
 
   function read(reader: Reader, length: number, depth: number): Record<string, unknown> {
     if (depth > nestingDepthMax) throw new RangeError(`nested deeper than ${nestingDepthMax} messages`);
     const end = reader.pos + length;
     if (end > reader.len) throw new RangeError(`length ${length} at offset ${reader.pos} runs past the end`);
     countMessage();
+    const { zero, fill } = functions();
     const value = zero();
     fill(value, reader, end, depth);
     if (reader.pos !== end) throw new RangeError(`a field runs past the end of its message at offset ${end}`);
@@ -91,7 +94,7 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
       throw new DecodeError(`not a ${name}: no object`);
     const given = json as Readonly<Record<string, unknown>>;
     countMessage();
-    const value = zero();
+    const value = functions().zero();
     for (const { key, field, jsonName } of ordered) {
       const form = given[jsonName] ?? given[key];
       if (form === undefined || form === null) continue;
@@ -110,12 +113,12 @@ export function defineMessage<const F extends { readonly [K in keyof F]: Pick<Fi
     name,
     toJson,
     fromJson,
-    create: (init: Readonly<Record<string, unknown>> = {}) => create(init),
-    write,
+    create: (init: Readonly<Record<string, unknown>> = {}) => functions().create(init),
+    write: (writer: Writer, value: Readonly<Record<string, unknown>>) => functions().write(writer, value),
     read,
     encode: (value: Readonly<Record<string, unknown>>, pool?: BytePool): Uint8Array => {
       const writer = sharedWriter();
-      write(writer, value);
+      functions().write(writer, value);
       return writer.finishInto(pool?.take(writer.pos) ?? new Uint8Array(writer.pos));
     },
     decode: (bytes: Uint8Array): Record<string, unknown> => {
