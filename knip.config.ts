@@ -33,7 +33,7 @@ const rootEntries = [
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/lint/{effects,layers,import-order}.js",
   "tools/monitoring/panels.ts",
-  "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts,preload/file-domain.ts}",
+  "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts,host/inert-domain.ts,host/module-hooks.ts}",
 ];
 
 function packageEntries(folder: string): string[] {

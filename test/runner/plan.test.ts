@@ -6,6 +6,7 @@ import { readOptions } from "../../tools/test/options.ts";
 import type { Outcome } from "../../tools/test/outcome.ts";
 import { failAvoidableSkips } from "../../tools/test/requirements.ts";
 import { nextJob, splitIntoShards, type Job } from "../../tools/test/schedule.ts";
+import { containerFiles, slowFiles } from "../../tools/test/slow-files.ts";
 import { filesOf, suites, top } from "../../tools/test/suites.ts";
 
 function job(name: string, expectedSeconds: number, rest: Partial<Job> = {}): Job {
@@ -32,6 +33,21 @@ t.test("the schedule respects lanes and cores", async (t) => {
   t.equal(nextJob([alone], [first], 8), undefined);
   t.equal(nextJob([first], [alone], 8), undefined);
   t.equal(nextJob([alone], [], 1), alone);
+});
+
+t.test("a lane whose process is waiting continues before another starts", async (t) => {
+  const [short, long] = [job("short", 1), job("long", 9)];
+  t.equal(nextJob([long, short], [], 2, new Set(["short"])), short);
+});
+
+t.test("the quick tier needs no browser or Prometheus", async (t) => {
+  const required = suites.filter(({ tier }) => tier === "quick").flatMap(({ requires }) => requires);
+  t.strictSame([...new Set(required)].sort(), ["clients", "docker", "packages"]);
+});
+
+t.test("each glob of the slow files matches a file", async (t) => {
+  const unmatched = [...containerFiles, ...slowFiles].filter((glob) => globSync(glob, { cwd: top }).length === 0);
+  t.strictSame(unmatched, []);
 });
 
 t.test("shards are balanced and hold each job once", async (t) => {

@@ -1,22 +1,68 @@
 // The runner on small test files that fail or leak on purpose.
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { readdirSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { runCommand } from "@triarch/machine";
 import { summary } from "../../tools/test/outcome.ts";
 import { runTestFile } from "../../tools/test/run-test-file.ts";
+import { TestProcess, type TestProcessOptions } from "../../tools/test/test-process.ts";
 import { processesNaming } from "../support/machine-state.ts";
 import { needsNamespaces } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 
-async function run(t: Test, body: string, timeoutMs = 60_000) {
-  const source = `const t = require("tap"); t.test("planted", async (t) => { t.pass(); ${body} });`;
-  const cwd = t.testdir({ test: { "planted.cjs": source } });
-  const { signal } = new AbortController();
-  const outcome = await runTestFile("test/planted.cjs", { cwd, timeoutMs, leakGraceMs: 0, signal, preload: true });
-  return { cwd, counts: summary([outcome]), output: outcome.output };
+const { signal } = new AbortController();
+
+/** Runs one file for each body, in a process that they may share. */
+async function runAll(
+  t: Test,
+  bodies: readonly string[],
+  options: Partial<TestProcessOptions> = {},
+  timeoutMs = 60_000,
+) {
+  const sourceOf = (body: string) => `import t from "tap"; import { createRequire } from "node:module";
+    const require = createRequire(import.meta.url);
+    t.test("planted", async (t) => { t.pass(); ${body} });`;
+  const cwd = t.testdir({ test: Object.fromEntries(bodies.map((body, i) => [`${i}.mjs`, sourceOf(body)])) });
+  const testProcess = new TestProcess({ cwd, isShared: true, leakGraceMs: 0, ...options });
+  const results = [];
+  for (const i of bodies.keys()) {
+    const outcome = await runTestFile(`test/${i}.mjs`, { testProcess, timeoutMs, signal });
+    results.push({ cwd, counts: summary([outcome]), output: outcome.output });
+  }
+  await testProcess.close(signal);
+  return results;
 }
+
+async function run(t: Test, body: string, timeoutMs?: number) {
+  return (await runAll(t, [body], {}, timeoutMs))[0]!;
+}
+
+t.test("files share a process but not its environment, until one fails or exits", async (t) => {
+  const isFile = (number: number) => `t.equal((globalThis.files = (globalThis.files ?? 0) + 1), ${number});`;
+  const results = await runAll(t, [
+    `${isFile(1)} process.env.PLANTED = "1"; process.chdir("test");`,
+    `${isFile(2)} t.equal(process.env.PLANTED, undefined);`,
+    `t.fail();`,
+    `${isFile(1)} await new Promise(() => {});`,
+    `}); t.test("second", async () => { await new Promise(setImmediate); process.exit(0);`,
+    `${isFile(1)}`,
+  ]);
+  const passed = results.map(({ counts }) => counts === "1 passed, 0 failed, 0 skipped");
+  t.strictSame(passed, [true, true, false, false, false, true]);
+});
+
+t.test("a file with its own network can take a port that is in use", { skip: await needsNamespaces() }, async (t) => {
+  const server = createServer().listen(0, "127.0.0.1");
+  t.teardown(() => void server.close());
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const body = `await new Promise((done) => { const own = require("net").createServer();
+    own.listen(${port}, "127.0.0.1", () => own.close(done)); });`;
+  t.match(await runAll(t, [body], { isShared: false, hasOwnNetwork: true }), [{ counts: "1 passed, 0 failed" }]);
+});
 
 t.test("a fixture is removed after the teardown", async (t) => {
   const body = `const dir = t.testdir(); t.teardown(() => require("fs").writeFileSync(dir + "/last", ""));`;

@@ -25,6 +25,11 @@ export class LeakCheck {
     this.env = { [variable]: this.#folder, PATH: [this.#folder, ...path].join(delimiter) };
   }
 
+  /** Whether the test's own process is all that remains. */
+  isClean(ownPid: number | undefined): boolean {
+    return this.#pids().every((pid) => pid === ownPid) && this.#namespaces().length === 0;
+  }
+
   /**
    * Kills the test's remaining processes. A namespace stays, since its name may have a new owner.
    *
@@ -43,11 +48,16 @@ export class LeakCheck {
       return `leaked process ${pid} (${command}): stop it in t.teardown`;
     });
     for (const pid of pids) kill(pid);
-    const namespaces = [...new Set(readOrEmpty(this.#namespaceLog).split("\n"))]
-      .filter((name) => name !== "" && existsSync(join("/run/netns", name)))
-      .map((name) => `leaked network namespace: run \`ip netns del ${name}\`, now and in t.teardown`);
+    const namespaces = this.#namespaces().map(
+      (name) => `leaked network namespace: run \`ip netns del ${name}\`, now and in t.teardown`,
+    );
     rmSync(this.#folder, { recursive: true, force: true });
     return [...processes, ...namespaces];
+  }
+
+  #namespaces(): string[] {
+    const added = new Set(readOrEmpty(this.#namespaceLog).split("\n"));
+    return [...added].filter((name) => name !== "" && existsSync(join("/run/netns", name)));
   }
 
   #pids(): number[] {

@@ -20,6 +20,8 @@ import { triarchProgram } from "./test-clusters.ts";
 
 const engineStopMs = 20_000;
 const buildTimeoutMs = 300_000;
+/** These are installed only for the suites that ask for them. */
+const largePackages: Readonly<Record<string, Requirement>> = { chromium: "browser", prometheus: "prometheus" };
 
 export interface MachineSetup {
   /** Stops whatever the setup started. */
@@ -48,7 +50,8 @@ export async function setUpMachine(
   const isRoot = process.getuid?.() === 0;
   await attempt("system packages", async () => {
     if (!requires.has("packages")) return undefined;
-    const missing = await missingPackages([...workerPackages, ...testPackages]);
+    const wanted = testPackages.filter(({ name }) => requires.has(largePackages[name] ?? "packages"));
+    const missing = await missingPackages([...workerPackages, ...wanted]);
     if (missing.length === 0) return undefined;
     const names = missing.map((systemPackage) => systemPackage.name).join(" ");
     if (!options.systemPackages) return `not installed (--no-system-packages): ${names}`;

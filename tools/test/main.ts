@@ -1,5 +1,6 @@
 // `npm test`, `npm run test:integration` and `npm run test:long`: prepares the machine, runs the suites of suites.ts
 // tier by tier, and ends with the line `N passed, N failed, N skipped`.
+import { cpus } from "node:os";
 import { setUpMachine } from "./machine-setup.ts";
 import { readOptions, usage, type Options } from "./options.ts";
 import { count, summary, type Outcome } from "./outcome.ts";
@@ -30,6 +31,11 @@ function plan(): { options: Options; steps: readonly Step[] } {
   }
 }
 
+/** Of the whole machine, since containers and detached servers are no children of the runner. */
+function busySeconds(): number {
+  return cpus().reduce((sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq, 0) / 1000;
+}
+
 async function runTiers(steps: readonly Step[], options: Options, signal: AbortSignal): Promise<Outcome[]> {
   const journal = new Journal();
   const cache = options.cached ? new ResultCache(await inputHashes()) : undefined;
@@ -42,9 +48,10 @@ async function runTiers(steps: readonly Step[], options: Options, signal: AbortS
   for (const tier of options.tiers) {
     const remaining = steps.filter(({ name, suite }) => suite.tier === tier && !done.has(name));
     if (remaining.length === 0 || signal.aborted) continue;
-    const startedAt = performance.now();
+    const [startedAt, busyBefore] = [performance.now(), busySeconds()];
     outcomes.push(...(await runSteps(remaining, run)));
-    console.log(`[${tier}] ${Math.round((performance.now() - startedAt) / 1000)} s`);
+    const [seconds, busy] = [(performance.now() - startedAt) / 1000, busySeconds() - busyBefore];
+    console.log(`[${tier}] ${Math.round(seconds)} s, in which the machine used ${Math.round(busy)} CPU seconds`);
   }
   if (!signal.aborted && done.size < steps.length) cache?.save(steps, outcomes, await inputHashes());
   return outcomes;

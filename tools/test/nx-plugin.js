@@ -1,32 +1,36 @@
-// Gives the root project a target for each suite outside the packages, and one for each tier.
-import { resultsFile, suites, targetOf, tiers, tierTarget } from "./suites.ts";
+// Gives each suite a target, except the packages' quick ones, which their package.json has. Each tier gets one too.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { inputsOf } from "./suite-inputs.ts";
+import { resultsFile, suites, targetOf, tierTarget, top } from "./suites.ts";
 
-const rootSuites = suites.filter(({ folder }) => folder === undefined);
+const packageInputs = JSON.parse(readFileSync(join(top, "nx.json"), "utf8")).targetDefaults.test.inputs;
 
 function suiteTarget(suite) {
-  const sources = [suite.input ?? "endToEnd"];
+  const rootInputs = () => (suite.command === undefined ? [...inputsOf(suite), "machine"] : inputsOf(suite));
   return {
-    command: `node tools/test/run-suite.ts ${suite.name}`,
+    command: `node tools/test/run-suite.ts "${suite.name}"`,
     // Long tests depend on programs and images outside the repository.
     cache: suite.tier !== "long",
-    inputs: suite.command === undefined ? [...sources, "machine"] : sources,
+    inputs: suite.folder === undefined ? rootInputs() : packageInputs,
     outputs: [`{workspaceRoot}/${resultsFile(suite)}`],
     // A suite of files fills the cores by itself.
     parallelism: suite.command !== undefined,
   };
 }
 
-function allOf(tier) {
+function projectOf(ownSuites) {
+  const tiers = [...Map.groupBy(ownSuites, ({ tier }) => tier)].map(([tier, inTier]) => [
+    tierTarget(tier),
+    { executor: "nx:noop", cache: false, dependsOn: inTier.map(targetOf) },
+  ]);
   return {
-    executor: "nx:noop",
-    cache: false,
-    dependsOn: rootSuites.filter((suite) => suite.tier === tier).map(targetOf),
+    targets: Object.fromEntries([...ownSuites.map((suite) => [targetOf(suite), suiteTarget(suite)]), ...tiers]),
   };
 }
 
-const targets = Object.fromEntries([
-  ...rootSuites.map((suite) => [targetOf(suite), suiteTarget(suite)]),
-  ...tiers.map((tier) => [tierTarget(tier), allOf(tier)]),
-]);
+const generated = suites.filter(({ folder, tier }) => folder === undefined || tier !== "quick");
+const byFolder = [...Map.groupBy(generated, ({ folder = "." }) => folder)];
+const projects = Object.fromEntries(byFolder.map(([folder, ownSuites]) => [folder, projectOf(ownSuites)]));
 
-export const createNodes = ["package.json", () => [["package.json", { projects: { ".": { targets } } }]]];
+export const createNodes = ["package.json", () => [["package.json", { projects }]]];

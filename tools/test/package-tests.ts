@@ -1,4 +1,4 @@
-// Runs the tests of the package in the current folder. Usage: node package-tests.ts [name part ...]
+// Runs the quick tests of the package in the current folder. Usage: node package-tests.ts [name part ...]
 import { relative } from "node:path";
 import { runSuite } from "./run-suite.ts";
 import { suites, top } from "./suites.ts";

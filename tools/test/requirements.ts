@@ -2,9 +2,10 @@
 import { failure, type Outcome } from "./outcome.ts";
 
 const skipReasons = {
-  packages:
-    /not installed|Debian package|\b(chromium|promtool|busybox|iptables|containerd|strace|faketime|nft|zsh|fish|CNI)\b/,
+  packages: /not installed|Debian package|\b(busybox|iptables|containerd|strace|faketime|nft|zsh|fish|CNI)\b/,
   docker: /\bDocker\b|containers need/,
+  browser: /\bchromium\b/,
+  prometheus: /\bpromtool\b/,
   clients: /\b(kubectl|helm)\b/,
 };
 

@@ -1,7 +1,9 @@
 // Runs steps as the schedule allows, and prints each result when it is known.
 import { count, summary, type Outcome } from "./outcome.ts";
 import { nextJob } from "./schedule.ts";
-import { runStep, type Step } from "./steps.ts";
+import { processFor, runStep, type Step } from "./steps.ts";
+import type { Suite } from "./suites.ts";
+import type { TestProcess } from "./test-process.ts";
 
 export interface RunOptions {
   readonly cores: number;
@@ -13,8 +15,16 @@ export async function runSteps(steps: readonly Step[], { cores, signal, onOutcom
   const outcomes: Outcome[] = [];
   const waiting = new Set(steps);
   const running = new Map<Step, Promise<void>>();
+  /** The shared processes that wait for the next file of their suite. */
+  const idle = new Map<Suite, { readonly lane: string; readonly testProcess: TestProcess }>();
   const run = async (step: Step): Promise<void> => {
-    const outcome = await runStep(step, signal);
+    const { suite, lane } = step;
+    const testProcess = idle.get(suite)?.testProcess ?? processFor(suite);
+    idle.delete(suite);
+    const outcome = await runStep(step, testProcess, signal);
+    const hasNext = suite.sharesProcess === true && waiting.values().some((other) => other.suite === suite);
+    if (hasNext) idle.set(suite, { lane, testProcess });
+    else await testProcess.close(signal);
     outcomes.push(outcome);
     running.delete(step);
     onOutcome?.(outcome);
@@ -24,7 +34,8 @@ export async function runSteps(steps: readonly Step[], { cores, signal, onOutcom
     if (hasFailed) console.log(outcome.output);
   };
   while (waiting.size > 0 && !signal.aborted) {
-    const step = nextJob([...waiting], [...running.keys()], cores);
+    const openLanes = new Set(idle.values().map(({ lane }) => lane));
+    const step = nextJob([...waiting], [...running.keys()], cores, openLanes);
     if (step === undefined) await Promise.race(running.values());
     else {
       waiting.delete(step);
@@ -32,6 +43,7 @@ export async function runSteps(steps: readonly Step[], { cores, signal, onOutcom
     }
   }
   await Promise.all(running.values());
+  for (const { testProcess } of idle.values()) await testProcess.close(signal);
   return outcomes;
 }
 

@@ -2,43 +2,55 @@
 import { delimiter, join, relative } from "node:path";
 import { recordedSeconds } from "./durations.ts";
 import type { Outcome } from "./outcome.ts";
+import { canMakeNetworks } from "./own-network.ts";
 import { runGroup } from "./process-group.ts";
 import { failAvoidableSkips, isCi } from "./requirements.ts";
 import { runTestFile } from "./run-test-file.ts";
 import type { Job } from "./schedule.ts";
 import { filesOf, top, type Suite } from "./suites.ts";
+import { TestProcess } from "./test-process.ts";
 
 export interface Step extends Job {
   readonly suite: Suite;
 }
+
+const hasNetworks = canMakeNetworks();
 
 export function stepsOf(suite: Suite): Step[] {
   const names = suite.command === undefined ? filesOf(suite) : [suite.name];
   return names.map((name) => ({
     name,
     suite,
-    cores: suite.cores,
-    lane: suite.lane ?? name,
+    cores: suite.hasOwnNetwork === true && !hasNetworks ? "all" : suite.cores,
+    lane: suite.lane ?? (suite.sharesProcess === true ? suite.name : name),
     expectedSeconds: recordedSeconds(name) ?? (suite.folder ? 1 : (suite.budgetMinutes * 60) / names.length),
   }));
 }
 
-export async function runStep({ name, suite }: Step, signal: AbortSignal): Promise<Outcome> {
+/** It starts with the first file that it is given. */
+export function processFor({ folder = ".", sharesProcess = false, hasOwnNetwork = false }: Suite): TestProcess {
+  return new TestProcess({
+    cwd: join(top, folder),
+    isShared: sharesProcess,
+    hasOwnNetwork: hasOwnNetwork && hasNetworks,
+  });
+}
+
+export async function runStep({ name, suite }: Step, testProcess: TestProcess, signal: AbortSignal): Promise<Outcome> {
   const timeoutMs = suite.timeoutMinutes * 60_000;
   if (suite.command !== undefined) {
     const startedAt = performance.now();
     const env = { PATH: [join(top, "node_modules/.bin"), process.env["PATH"]].join(delimiter) };
-    const { exitCode, output } = await runGroup("sh", ["-c", suite.command], { cwd: top, env, timeoutMs, signal });
+    const { exitCode, output } = await runGroup(["sh", "-c", suite.command], { cwd: top, env, timeoutMs, signal });
     const durationMs = performance.now() - startedAt;
     const result = exitCode === 0 ? "passed" : "failed";
     return { name, cases: [{ name, result, durationMs }], output: exitCode === 0 ? "" : output, durationMs };
   }
   const { folder = "." } = suite;
   const outcome = await runTestFile(relative(folder, name), {
-    cwd: join(top, folder),
+    testProcess,
     timeoutMs,
     signal,
-    preload: suite.folder !== undefined,
     logFile: suite.tier === "long" ? join(top, ".test-results/logs", `${name}.tap`) : undefined,
     onTest: (test) => {
       if (test.result === "failed" || suite.tier === "long") console.log(`     ${test.result}: ${name}: ${test.name}`);

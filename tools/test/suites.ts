@@ -1,8 +1,9 @@
 // The manifest of test suites. The runner and the nx targets are derived from it.
 import { globSync } from "node:fs";
 import { join } from "node:path";
-import { workspacePackages } from "../lint/packages.js";
+import { workspacePackages, type WorkspacePackage } from "../lint/packages.js";
 import type { Requirement } from "./requirements.ts";
+import { containerFiles, slowFiles } from "./slow-files.ts";
 
 export const top = join(import.meta.dirname, "..", "..");
 
@@ -29,34 +30,62 @@ export interface Suite {
   readonly cores: number | "all";
   /** Files with the same lane never overlap. */
   readonly lane?: string;
-  /** A named input of nx.json. Default: `endToEnd`, which omits the docs and the packages' tests. */
-  readonly input?: "allSources" | "repository";
+  /** Its files run one after another in one process, so they must leave no global state behind. */
+  readonly sharesProcess?: boolean;
+  /** Each file gets a network namespace. Where the runner cannot make one, the file runs alone. */
+  readonly hasOwnNetwork?: boolean;
+  /** Globs of the folders of the packages that it tests or imports. Their dependencies are implied, except a `!FOLDER`. */
+  readonly exercises?: readonly string[];
+  /** Globs of the further files that it reads, such as pages of the manual. */
+  readonly reads?: readonly string[];
+  /** A named input of nx.json, in place of `exercises`. Default: `repository`. */
+  readonly input?: "allSources";
 }
 
-/** These packages' tests share the machine's container engine and its addresses. */
-const containerPackages = /^(apps\/kubelet|libs\/node\/runtime-(docker|cri)|libs\/network\/cni|libs\/system\/machine)$/;
+const [containerTests, slowTests] = [containerFiles, slowFiles].map((globs) => globSync(globs, { cwd: top }));
 
-const packageSuites = workspacePackages(top).map(({ folder, manifest }): Suite => {
-  const usesContainers = containerPackages.test(folder);
-  return {
-    name: `unit ${manifest.name}`,
-    tier: "quick",
-    files: [`${folder}/test/**/*.test.ts`],
-    folder,
-    requires: usesContainers ? ["packages", "docker"] : ["packages"],
-    budgetMinutes: 9,
-    timeoutMinutes: 3,
-    // Three run on two cores, since some mostly wait for timers or containers.
-    cores: 0.66,
-    lane: usesContainers ? "containers" : folder,
-  };
-});
+function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suite[] {
+  const own = (files: readonly string[] = []): string[] => files.filter((file) => file.startsWith(`${folder}/`));
+  const [containers, slow] = [own(containerTests), own(slowTests)];
+  const common = { folder, budgetMinutes: 3, timeoutMinutes: 4, requires: ["packages"], sharesProcess: true } as const;
+  const all = [`${folder}/test/**/*.test.ts`];
+  const later: Suite[] = [
+    { ...common, name: `slow ${name}`, tier: "integration", files: slow, cores: 0.6 },
+    {
+      ...common,
+      name: `containers ${name}`,
+      tier: "integration",
+      files: containers,
+      requires: ["packages", "docker"],
+      cores: 0.2,
+      lane: "containers",
+    },
+  ];
+  return [
+    // Three run on two cores, since each waits for its disk and its timers now and then.
+    { ...common, name: `unit ${name}`, tier: "quick", files: all, except: [...containers, ...slow], cores: 0.6 },
+    ...later.filter(({ files }) => files.length > 0),
+  ];
+}
+
+const programs = ["apps/{apiserver,triarch}", "libs/testing/{test-ports,test-support,time}"];
+const hosts = [...programs, "apps/{controller-manager,kube-proxy,kubelet,node-guard}"];
+/** Hosts run a scheduler too, but `cluster`, `scheduling` and `operations` would show a fault in it. */
+const notScheduling = "!libs/control/scheduling";
+const everything = ["apps/*", "libs/base", "libs/*/*"];
+const guides = ["docs/**/*", "README.md"];
 
 /** Two packages have a `tsc`. The other is there for its API. */
 const tsc = "node_modules/typescript-native/bin/tsc --noEmit";
 const check = { tier: "quick", files: [], requires: [], budgetMinutes: 4, timeoutMinutes: 10, cores: 1 } as const;
-const integration = { tier: "integration", requires: ["packages", "clients"], timeoutMinutes: 9, cores: 1 } as const;
-const long = { tier: "long", requires: ["packages", "clients", "docker"], timeoutMinutes: 90, cores: "all" } as const;
+const integration = { tier: "integration", requires: ["packages", "clients"], timeoutMinutes: 9, cores: 0.6 } as const;
+const withContainers = { requires: ["packages", "clients", "docker"], lane: "containers" } as const;
+const long = {
+  tier: "long",
+  requires: ["packages", "clients", "docker", "browser", "prometheus"],
+  timeoutMinutes: 90,
+  cores: "all",
+} as const;
 
 const namedSuites: readonly Suite[] = [
   { ...check, name: "lint", command: "oxlint --deny-warnings --format unix", input: "allSources" },
@@ -70,61 +99,120 @@ const namedSuites: readonly Suite[] = [
     ...check,
     name: "sources",
     files: ["test/{dead-code,wording}.test.ts", "test/{bench,docs,runner}/**/*.test.ts"],
-    input: "repository",
+    sharesProcess: true,
+    cores: 0.6,
   },
-  { ...check, name: "scenarios", files: ["test/scenario/*.test.ts"], budgetMinutes: 2 },
   {
+    ...withContainers,
     name: "cluster",
     tier: "quick",
     files: ["test/cluster/docker.test.ts"],
-    requires: ["packages", "clients", "docker"],
+    exercises: everything,
     budgetMinutes: 4,
     timeoutMinutes: 9,
-    cores: 1.3,
-    lane: "containers",
+    cores: 0.8,
   },
 
   {
     ...integration,
-    name: "simulation",
-    files: ["test/{fuzz,simulation,raft-interaction}/**/*.test.ts"],
+    name: "scenarios",
+    files: ["test/scenario/*.test.ts"],
+    exercises: everything,
     requires: [],
-    budgetMinutes: 3,
+    budgetMinutes: 2,
   },
+  {
+    ...integration,
+    name: "simulation",
+    files: ["test/{simulation,raft-interaction}/**/*.test.ts"],
+    exercises: ["libs/store/*", "libs/testing/{test-support,time}"],
+    requires: [],
+    budgetMinutes: 2,
+  },
+  { ...integration, name: "fuzz", files: ["test/fuzz/*.test.ts"], exercises: everything, budgetMinutes: 2 },
   {
     ...integration,
     name: "api",
     files: ["test/{api,clients,hostile,recorded}/**/*.test.ts"],
+    exercises: [...programs, "apps/kubelet", notScheduling],
     budgetMinutes: 9,
+  },
+  {
+    ...integration,
+    name: "failover",
+    files: ["test/{chaos,failover,power-loss}/*.test.ts"],
+    exercises: [...programs, notScheduling],
+    budgetMinutes: 4,
+    hasOwnNetwork: true,
   },
   // Its files share the ports that the fixtures were recorded with.
   {
     ...integration,
     name: "compatibility",
     files: ["test/compatibility/*.test.ts"],
-    budgetMinutes: 5,
-    lane: "fixtures",
+    exercises: everything,
+    budgetMinutes: 7,
+    hasOwnNetwork: true,
   },
-  { ...integration, name: "hosts", files: ["test/hosts/**/*.test.ts"], budgetMinutes: 9, input: "repository" },
+  {
+    ...integration,
+    name: "hosts",
+    files: ["test/hosts/**/*.test.ts"],
+    exercises: [...hosts, notScheduling],
+    reads: guides,
+    budgetMinutes: 12,
+  },
   {
     ...integration,
     name: "recovery",
     files: ["test/recovery/**/*.test.ts"],
     except: ["test/recovery/runbook.test.ts"],
+    exercises: [...hosts, notScheduling],
+    reads: guides,
     budgetMinutes: 12,
-    input: "repository",
+  },
+  {
+    ...integration,
+    ...withContainers,
+    name: "runbook",
+    files: ["test/recovery/runbook.test.ts"],
+    exercises: [...hosts, notScheduling],
+    reads: guides,
+    budgetMinutes: 9,
+    timeoutMinutes: 20,
   },
   // Mostly waits for leases to expire.
   {
     ...integration,
+    ...withContainers,
     name: "drills",
     files: ["test/drills/*.test.ts"],
-    requires: ["packages", "clients", "docker"],
+    exercises: everything,
     budgetMinutes: 3,
-    cores: 0.66,
-    lane: "containers",
   },
-  { ...integration, name: "operations", files: ["test/operations/**/*.test.ts"], budgetMinutes: 4, cores: 2 },
+  { ...integration, name: "operations", files: ["test/operations/**/*.test.ts"], exercises: hosts, budgetMinutes: 6 },
+  {
+    ...integration,
+    name: "scheduling",
+    files: ["test/scheduler/*.test.ts"],
+    exercises: [...programs, "apps/{kubelet,scheduler}"],
+    budgetMinutes: 1,
+  },
+  {
+    ...integration,
+    name: "console",
+    files: ["test/console/*.test.ts"],
+    exercises: [...programs, "apps/console", notScheduling],
+    requires: ["packages", "clients", "browser"],
+    budgetMinutes: 1,
+  },
+  {
+    ...integration,
+    name: "monitoring",
+    files: ["test/monitoring.test.ts"],
+    requires: ["packages", "prometheus"],
+    budgetMinutes: 1,
+  },
 
   { ...long, name: "long-addons", files: ["test/addons/**/*.long.ts"], budgetMinutes: 60 },
   { ...long, name: "long-cluster", files: ["test/{cluster,drills}/**/*.long.ts"], budgetMinutes: 90 },
@@ -133,23 +221,13 @@ const namedSuites: readonly Suite[] = [
   { ...long, name: "long-recovery", files: ["test/recovery/**/*.long.ts"], budgetMinutes: 60 },
 ];
 
-/** The last two suites take all other files. Those run alone, since they may use fixed ports or measure time. */
+/** The last two suites take all other files, which may use fixed ports. */
 const except = namedSuites.flatMap(filesOf);
 
 export const suites: readonly Suite[] = [
-  ...packageSuites,
+  ...workspacePackages(top).flatMap(suitesOfPackage),
   ...namedSuites,
-  {
-    ...integration,
-    name: "system",
-    files: ["test/**/*.test.ts"],
-    except,
-    // The runbook's test runs pods.
-    requires: ["packages", "clients", "docker"],
-    budgetMinutes: 7,
-    cores: "all",
-    input: "repository",
-  },
+  { ...integration, name: "system", files: ["test/**/*.test.ts"], except, budgetMinutes: 2, hasOwnNetwork: true },
   { ...long, name: "long-system", files: ["test/**/*.long.ts", "libs/*/*/test/*.long.ts"], except, budgetMinutes: 120 },
 ];
 
@@ -160,13 +238,15 @@ export function filesOf({ files, except = [] }: Suite): string[] {
 }
 
 /** Where a suite's nx target leaves its outcomes, relative to the repository. */
-export function resultsFile({ folder, name }: Suite): string {
-  return folder === undefined ? `.test-results/suites/${name}.json` : `${folder}/.test-results/results.json`;
+export function resultsFile(suite: Suite): string {
+  const { folder, name, tier } = suite;
+  if (folder === undefined) return `.test-results/suites/${name}.json`;
+  return `${folder}/.test-results/${tier === "quick" ? "results" : targetOf(suite)}.json`;
 }
 
 /** The suite's nx target, in its package or else in the root project. */
-export function targetOf({ name, command, folder }: Suite): string {
-  if (folder !== undefined) return "test";
+export function targetOf({ name, command, folder, tier }: Suite): string {
+  if (folder !== undefined) return tier === "quick" ? "test" : `test-${name.slice(0, name.indexOf(" "))}`;
   return command === undefined ? `test-${name}` : name;
 }
 
