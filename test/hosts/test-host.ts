@@ -8,6 +8,7 @@ import { SupervisorClient } from "@triarch/supervisor";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, top, type StatusJson } from "../support/cluster.ts";
+import { ResidentCommandLine } from "../support/command-line/resident.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
 
 export const patienceMs = 120_000;
@@ -28,6 +29,7 @@ export class TestHost {
   readonly dataDir: string;
   readonly #enter: readonly string[];
   #triarch: readonly string[];
+  readonly #resident: ResidentCommandLine;
   #running: BackgroundProgram | undefined;
 
   private constructor({ name, address, enter = [], program = triarchProgram(top) }: HostShape, folder: string) {
@@ -37,6 +39,7 @@ export class TestHost {
     this.dataDir = join(folder, "data");
     this.#enter = [`TRIARCH_DATA_DIR=${this.dataDir}`, ...enter];
     this.#triarch = [process.execPath, program];
+    this.#resident = new ResidentCommandLine(this.#enter, folder);
   }
 
   /** Makes the host's folder; starts nothing. */
@@ -66,6 +69,8 @@ export class TestHost {
   }
 
   try(...args: string[]): Promise<CommandResult> {
+    const isOfCheckout = this.#triarch[1] === triarchProgram(top);
+    if (isOfCheckout && this.#resident.accepts(args)) return this.#resident.run(args, patienceMs);
     return this.run(...this.#triarch, ...args);
   }
 
@@ -132,6 +137,7 @@ export class TestHost {
   /** Removes processes, containers and data. It may be repeated. */
   async destroy(): Promise<void> {
     await this.crash();
+    this.#resident.close();
     await this.try("down", "--data-dir", this.dataDir);
     await rm(this.folder, { recursive: true, force: true });
     await forgetCluster(top, this.dataDir);

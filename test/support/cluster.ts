@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { CommandOptions, CommandResult } from "@triarch/machine";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
+import { ResidentCommandLine } from "./command-line/resident.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "./command.ts";
 
 export const top = join(import.meta.dirname, "..", "..");
@@ -53,6 +54,7 @@ export class TestCluster {
   readonly folder: string;
   readonly #shape: ClusterShape;
   readonly #kubectl: string;
+  readonly #resident = new ResidentCommandLine();
 
   private constructor(folder: string, shape: ClusterShape, kubectl: string) {
     this.folder = folder;
@@ -85,8 +87,10 @@ export class TestCluster {
 
   /** `triarch ARGS --data-dir D`. */
   triarch(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    const all = [triarchProgram(top), ...args, "--data-dir", this.dataDir];
-    return runProgram(process.execPath, all, { timeoutMs: downTimeoutMs, ...options });
+    const all = [...args, "--data-dir", this.dataDir];
+    const { timeoutMs = downTimeoutMs, ...ofProcess } = options;
+    if (Object.keys(ofProcess).length === 0 && this.#resident.accepts(args)) return this.#resident.run(all, timeoutMs);
+    return runProgram(process.execPath, [triarchProgram(top), ...all], { timeoutMs, ...ofProcess });
   }
 
   /** Like `triarch`. @throws Error with its output unless it exits with code 0 */
@@ -120,6 +124,7 @@ export class TestCluster {
 
   /** Removes the cluster and its data, also if it was only partly created. */
   async destroy(): Promise<void> {
+    this.#resident.close();
     const { exitCode, stderr } = await this.triarch(["down", "--delete-data"]);
     if (exitCode !== 0 && !stderr.includes("there is no cluster")) throw new Error(`down failed: ${stderr}`);
     await rm(this.folder, { recursive: true, force: true });

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { tryCommand, type CommandOptions, type CommandResult } from "@triarch/machine";
 
 /** The environment of a test's programs, without colours and without the settings of the user's own clusters. */
-const cleanEnv = { NO_COLOR: "1", FORCE_COLOR: "0", KUBECONFIG: "/nonexistent", TAP: "" };
+export const cleanEnv = { NO_COLOR: "1", FORCE_COLOR: "0", KUBECONFIG: "/nonexistent", TAP: "" };
 
 /** Runs a program to completion, whatever its exit code. Code 127 means that it could not be started. */
 export function runProgram(

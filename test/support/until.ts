@@ -1,7 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-/** The time between two polls. */
-const lookIntervalMs = 100;
+const [intervalMsMin, intervalMsMax] = [100, 500];
+
+/** Most polls start a program, so they become rarer as the wait gets longer. */
+function intervalAfter(waitedMs: number): number {
+  return Math.min(Math.max(waitedMs / 8, intervalMsMin), intervalMsMax);
+}
 
 /**
  * Polls `look` until it returns a value other than undefined. An exception counts as undefined.
@@ -12,9 +16,9 @@ export async function until<T>(
   what: string,
   timeoutMs: number,
   look: () => Promise<T | undefined>,
-  intervalMs = lookIntervalMs,
+  intervalMs?: number,
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
+  const startedAt = performance.now();
   let last = "nothing was seen";
   for (;;) {
     try {
@@ -23,7 +27,8 @@ export async function until<T>(
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs / 1000} s for ${what}; last: ${last}`);
-    await delay(intervalMs);
+    const waitedMs = performance.now() - startedAt;
+    if (waitedMs > timeoutMs) throw new Error(`waited ${timeoutMs / 1000} s for ${what}; last: ${last}`);
+    await delay(intervalMs ?? intervalAfter(waitedMs));
   }
 }

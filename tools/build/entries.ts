@@ -20,6 +20,8 @@ export const programEntries: Readonly<Record<string, string>> = {
 /** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */
 export const commandEntries: Readonly<Record<string, string>> = {
   cli: "apps/triarch/src/main.ts",
+  // The same without its start, for the tests that run many commands in one process.
+  "command-line": "apps/triarch/src/cli/run.ts",
   "validation-worker": "libs/ops/recovery/src/validation-worker.ts",
   "kms-worker": "libs/kube/encryption/src/kms/kms-worker.ts",
   "flood-worker": "libs/ops/drill/src/overload/flood-worker.ts",
