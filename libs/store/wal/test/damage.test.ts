@@ -40,7 +40,7 @@ t.test("a last batch cut at any byte is dropped and reported", async (t) => {
       const replay = await replayOf(copy);
       t.equal(replay.entries.length, 6, `cut at ${cut}`);
       t.equal(replay.repair?.offset, middle);
-      const { wal } = await openWal({ disk: nodeWalDisk(copy), metadata });
+      const { wal } = await openWal({ disk: nodeWalDisk(copy), metadata, segmentSizeBytes });
       await wal.append({ entries: entries(10, 10), sync: true });
       await wal.close();
       const again = await replayOf(copy);

@@ -16,8 +16,8 @@ import { entries, metadata } from "./support.ts";
 const logs = 40;
 const damagesPerLog = 25;
 const hostileSegments = 1_000;
-/** Larger than any of these logs. With the default, each opening would allocate 64 MiB. */
-const segmentSizeBytes = 256 * 1024;
+/** Larger than any segment of these logs. Each opening preallocates this much, a page at a time. */
+const segmentSizeBytes = 16 * 1024;
 const seed = Number(process.env["TRIARCH_WAL_SEED"] ?? randomInt(1_000_000_000));
 t.comment(`TRIARCH_WAL_SEED=${seed}`);
 

@@ -36,9 +36,12 @@ export async function create(dir: string, segmentSizeBytes = 1 << 20, disk: WalD
   return createWal({ disk, metadata, snapshot: start, segmentSizeBytes });
 }
 
+/** With a larger size, each opening would preallocate a megabyte. */
+const replaySegmentBytes = 16 * 1024;
+
 /** Opens and closes the log, and returns its replay. */
 export async function replayOf(dir: string): Promise<WalReplay> {
-  const { wal, replay } = await openWal({ disk: nodeWalDisk(dir), metadata });
+  const { wal, replay } = await openWal({ disk: nodeWalDisk(dir), metadata, segmentSizeBytes: replaySegmentBytes });
   await wal.close();
   return replay;
 }
