@@ -80,7 +80,7 @@ export async function startBoth(t: Test): Promise<readonly [AuthClient, AuthClie
   const dir = t.testdir({});
   const ours = await startPlainPort(dir);
   t.teardown(() => ours.close());
-  const etcd = await startRealEtcd(`${dir}/etcd`, ["--bcrypt-cost=4"]);
+  const etcd = await startRealEtcd(`${dir}/etcd`);
   t.teardown(() => etcd.close());
   const clients = [new AuthClient(etcd.url), new AuthClient(ours.url)] as const;
   for (const client of clients) t.teardown(() => client.close());

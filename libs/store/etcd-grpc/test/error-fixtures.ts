@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Test } from "tap";
 import { AuthClient } from "./auth-client.ts";
 import { keyRangeOf, setUp } from "./auth-setup.ts";
@@ -77,7 +78,7 @@ export class Fixtures {
         const cluster = await this.#startCluster();
         const left = await cluster.follower();
         await cluster.stop(await cluster.leader());
-        while (left.server.leaderId() !== 0n) await new Promise((resolve) => setImmediate(resolve));
+        while (left.server.leaderId() !== 0n) await delay(10);
         return this.#of(left);
       }
     }

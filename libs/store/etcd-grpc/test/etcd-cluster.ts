@@ -1,8 +1,10 @@
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { startStore, type RunningStore } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
 import { freePorts } from "@triarch/test-ports";
-import { etcdctlFor, makeCredentials, openPort, type Credentials, type CtlRun, type EtcdPort } from "./etcd-port.ts";
+import { etcdctlFor, testCredentials, openPort, type Credentials, type CtlRun, type EtcdPort } from "./etcd-port.ts";
+import { bcryptCost } from "./lone-store.ts";
 
 /** Three members in this process, each on a disk of its own behind a real port with mutual TLS. */
 export interface EtcdCluster {
@@ -23,7 +25,7 @@ export async function startEtcdCluster(
   dir: string,
   names: readonly string[] = ["m1", "m2", "m3"],
 ): Promise<EtcdCluster> {
-  const credentials = await makeCredentials();
+  const credentials = await testCredentials();
   const peerPorts = await freePorts(names.length);
   const initialMembers = names.map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${peerPorts[i]}`] }));
   const running = new Map<EtcdPort, RunningStore>();
@@ -36,6 +38,7 @@ export async function startEtcdCluster(
         initialMembers,
         clientUrls: [`https://${name}.test:2379`],
         listenPeer: { host: "127.0.0.1", port: peerPorts[i] ?? 0 },
+        bcryptCost,
         logger: silentLogger,
         onFatal: (error) => {
           throw error;
@@ -51,7 +54,7 @@ export async function startEtcdCluster(
       const id = live[0]?.server.leaderId() ?? 0n;
       const found = live.find(({ memberId }) => memberId === id);
       if (found !== undefined && live.every(({ server }) => server.leaderId() === id)) return found;
-      await new Promise((resolve) => setImmediate(resolve));
+      await delay(10);
     }
   };
   await leader();

@@ -5,6 +5,7 @@ import { startStore, type EtcdServer, type RunningStore } from "@triarch/etcd-se
 import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
 import { createRegistry, silentLogger } from "@triarch/telemetry";
 import { startEtcdGrpc, type EtcdGrpcOptions } from "../src/index.ts";
+import { bcryptCost } from "./lone-store.ts";
 
 /** One member on a disk of its own behind a real port with mutual TLS. */
 export interface EtcdPort {
@@ -33,7 +34,7 @@ export interface CtlRun {
 }
 
 export async function startEtcdPort(dir: string, options: PortOptions = {}): Promise<EtcdPort> {
-  const credentials = await makeCredentials();
+  const credentials = await testCredentials();
   const store = await startStore({
     name: "m1",
     dataDir: join(dir, "data"),
@@ -42,6 +43,7 @@ export async function startEtcdPort(dir: string, options: PortOptions = {}): Pro
     clientUrls: ["https://127.0.0.1:2379"],
     listenPeer: { host: "127.0.0.1", port: 0 },
     timing: { tickMs: 10 },
+    bcryptCost,
     logger: silentLogger,
     onFatal: (error) => {
       throw error;
@@ -150,7 +152,15 @@ function runUntil(last: string, args: readonly string[]): Promise<string> {
 
 export type Credentials = Awaited<ReturnType<typeof makeCredentials>>;
 
-export async function makeCredentials() {
+let sharedCredentials: Promise<Credentials> | undefined;
+
+/** The same for every port of this process. */
+export function testCredentials(): Promise<Credentials> {
+  sharedCredentials ??= makeCredentials();
+  return sharedCredentials;
+}
+
+async function makeCredentials() {
   const nowMs = Date.now();
   const request = { commonName: "etcd-ca", nowMs, validityDays: 2 };
   const [ca, otherCa] = await Promise.all([createCa(request), createCa(request)]);

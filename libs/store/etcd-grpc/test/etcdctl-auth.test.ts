@@ -1,7 +1,7 @@
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
 import { issueCertificate } from "@triarch/pki";
-import { etcdctlFor, makeCredentials, needsEtcdctl, openPort, type CtlRun } from "./etcd-port.ts";
+import { etcdctlFor, testCredentials, needsEtcdctl, openPort, type CtlRun } from "./etcd-port.ts";
 import { startLoneStore } from "./lone-store.ts";
 
 // Unmodified etcdctl 3.4 over mutual TLS: every subcommand of auth, user and role, and what users may do.
@@ -9,7 +9,7 @@ import { startLoneStore } from "./lone-store.ts";
 t.setTimeout(120_000);
 const dir = t.testdir({});
 const store = await startLoneStore(dir);
-const credentials = await makeCredentials();
+const credentials = await testCredentials();
 const port = await openPort({ dir, store, credentials });
 t.teardown(() => port.close());
 const { server } = port;

@@ -119,7 +119,7 @@ t.test("watch: history, then live events, with previous values", needsEtcdctl, a
   const write = async (): Promise<void> => {
     while (!writing.signal.aborted) {
       await put("/w/2", "live");
-      await new Promise((resolve) => setImmediate(resolve));
+      await new Promise((resolve) => setTimeout(resolve, 10));
     }
   };
   const written = write();

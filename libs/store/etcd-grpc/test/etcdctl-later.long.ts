@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
 import type { EtcdServer } from "@triarch/etcd-server";
-import { connectionFlags, makeCredentials, openPort } from "./etcd-port.ts";
+import { connectionFlags, testCredentials, openPort } from "./etcd-port.ts";
 import { startLoneStore } from "./lone-store.ts";
 import { laterPrograms } from "./real-etcd.ts";
 
@@ -81,7 +81,7 @@ function run(program: string, args: readonly string[], input: string): Promise<s
 /** Starts a server and runs all commands against it. */
 async function runAll(t: Test, program: string): Promise<void> {
   const dir = t.testdir({});
-  const credentials = await makeCredentials();
+  const credentials = await testCredentials();
   const port = await openPort({ dir, store: await startLoneStore(dir), credentials });
   t.teardown(() => port.close());
   const flags = connectionFlags({ dir, urls: [port.url], credentials })(credentials.client);

@@ -2,6 +2,9 @@ import { join } from "node:path";
 import { startStore, type RunningStore, type StoreOptions } from "@triarch/etcd-server";
 import { silentLogger } from "@triarch/telemetry";
 
+/** The least that bcrypt allows. The default costs 100 ms for each password. */
+export const bcryptCost = 4;
+
 /** A store of one member in `dir/data`, with a leader. */
 export async function startLoneStore(dir: string, options: Partial<StoreOptions> = {}): Promise<RunningStore> {
   const store = await startStore({
@@ -11,6 +14,7 @@ export async function startLoneStore(dir: string, options: Partial<StoreOptions>
     initialMembers: [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }],
     listenPeer: { host: "127.0.0.1", port: 0 },
     timing: { tickMs: 10 },
+    bcryptCost,
     logger: silentLogger,
     onFatal: (error) => {
       throw error;

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { programsFolder } from "@triarch/test-support";
 import { freePorts } from "@triarch/test-ports";
+import { bcryptCost } from "./lone-store.ts";
 
 /** One real etcd on loopback, in plain text. */
 export interface RealEtcd {
@@ -50,6 +51,7 @@ export async function startRealEtcd(
     `--listen-peer-urls=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
     `--initial-cluster=default=${peerUrl}`,
+    `--bcrypt-cost=${bcryptCost}`,
     ...flags,
   ];
   const child = spawn(program, args, { stdio: ["ignore", "ignore", "pipe"], env: { PATH: process.env["PATH"] } });

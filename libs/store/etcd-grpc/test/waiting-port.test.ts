@@ -4,7 +4,7 @@ import { utf8 } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
 import { silentLogger } from "@triarch/telemetry";
 import { startWaitingPort } from "../src/index.ts";
-import { etcdctlFor, makeCredentials, needsEtcdctl } from "./etcd-port.ts";
+import { etcdctlFor, testCredentials, needsEtcdctl } from "./etcd-port.ts";
 import { callOnce, RawCall } from "./raw-call.ts";
 
 // The responses of a member that has no data yet.
@@ -37,7 +37,7 @@ t.test("HTTP, gRPC calls and streams: no data, and why", async (t) => {
 
 t.test("etcdctl shows the reason, and untrusted clients are still rejected", needsEtcdctl, async (t) => {
   const dir = t.testdir({});
-  const credentials = await makeCredentials();
+  const credentials = await testCredentials();
   const { certificatePem: cert, keyPem: key } = credentials.port;
   const port = await startWaitingPort({ ...options, tls: { cert, key, clientCa: credentials.ca.certificatePem } });
   t.teardown(() => port.close());

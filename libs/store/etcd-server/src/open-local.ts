@@ -3,7 +3,7 @@ import { clientAuth } from "./auth/client-auth.ts";
 import { clusterCaller } from "./auth/caller.ts";
 import { Membership } from "./members/membership.ts";
 import { Removal } from "./members/removal.ts";
-import { IndexSaver } from "./saved-index/index-saver.ts";
+import { IndexSaver, unsavedBytesMin } from "./saved-index/index-saver.ts";
 import { AppliedWaiter } from "./server/applied-waiter.ts";
 import { CompactionRunner } from "./server/compaction-runner.ts";
 import type { MemberDatabase } from "./server/database.ts";
@@ -70,7 +70,7 @@ export async function openLocal(
   const tokens = options.authTokens ?? { kind: "simple" };
   return {
     cluster: clusterCaller(state.auth),
-    clientAuth: clientAuth(platform, { auth: state.auth, applied, clock, tokens }),
+    clientAuth: clientAuth(platform, { auth: state.auth, applied, clock, tokens, bcryptCost: options.bcryptCost }),
     clock,
     timeoutMs,
     database,
@@ -82,7 +82,14 @@ export async function openLocal(
     watches,
     compactions,
     machine,
-    indexSaver: new IndexSaver(platform, { database, machine, flusher, clock, logger: options.logger }),
+    indexSaver: new IndexSaver(platform, {
+      database,
+      machine,
+      flusher,
+      clock,
+      logger: options.logger,
+      unsavedBytesMin: options.unsavedBytesMin ?? unsavedBytesMin,
+    }),
     leader,
     gate,
     peerCalls,

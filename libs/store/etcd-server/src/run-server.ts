@@ -12,7 +12,7 @@ import { memberDataDir } from "./server/data-dir.ts";
 import { DiskMonitor } from "./server/disk-monitor.ts";
 import { Housekeeping } from "./server/housekeeping.ts";
 import { LeaseRequests } from "./server/lease-requests.ts";
-import { hashCheckIntervalMs, quotaBytesDefault } from "./server/limits.ts";
+import { hashCheckIntervalMs, quotaBytesDefault, sweepIntervalMs } from "./server/limits.ts";
 import { Maintenance } from "./server/maintenance.ts";
 import { Proposer } from "./server/proposer.ts";
 import { Reads } from "./server/reads.ts";
@@ -50,6 +50,7 @@ export function runServer(
     proposer,
     space,
     clientUrls: options.clientUrls ?? [],
+    sweepIntervalMs: options.sweepIntervalMs ?? sweepIntervalMs,
     leaseExtensionMs: electionTimeoutMs(options.timing),
     autoCompaction: options.autoCompaction ?? autoCompactionDefault,
     compactionProgress,

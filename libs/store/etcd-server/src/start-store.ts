@@ -56,6 +56,12 @@ export interface MemberOptions {
   readonly requestTimeoutMs?: number;
   /** The kind of auth token issued to clients of the etcd port. Default simple. Identical on all members. */
   readonly authTokens?: TokenOptions;
+  /** bcrypt's work factor for new passwords, from 4 to 31. Default 10. */
+  readonly bcryptCost?: number;
+  /** The size of rows beyond the saved key index at which it is saved again. Default 16 MiB. */
+  readonly unsavedBytesMin?: number;
+  /** The interval at which time-outs, leases, the quota and the saved key index are checked. Default 500 ms. */
+  readonly sweepIntervalMs?: number;
   readonly clock?: Clock;
   /** Replaces the Raft driver, for tests of the layers above it. */
   readonly startRaft?: typeof startRaftNode;

@@ -17,6 +17,7 @@ function open(dataDir: string, options: Partial<StoreOptions> = {}): Promise<Run
     initialMembers: [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }],
     listenPeer: { host: "127.0.0.1", port: 0 },
     startRaft: (raft) => LoneRaft.start(raft),
+    sweepIntervalMs: 50,
     logger: silentLogger,
     onFatal: (error) => t.fail("fatal", { error }),
     ...options,

@@ -28,9 +28,9 @@ async function open(t: Test, dataDir: string): Promise<RunningStore> {
 }
 
 async function fill(server: EtcdServer, lease = 0n): Promise<void> {
-  for (let from = 0; from < keys; from += 1_000) {
-    const some = Array.from({ length: 1_000 }, (_, i) => utf8(`/k/${String(from + i).padStart(6, "0")}`));
-    await Promise.all(some.map((key) => server.put({ key, value: key, lease })));
+  for (let from = 0; from < keys; from += 100) {
+    const some = Array.from({ length: 100 }, (_, i) => utf8(`/k/${String(from + i).padStart(6, "0")}`));
+    await server.txn({ success: some.map((key) => ({ requestPut: { key, value: key, lease } })) });
   }
 }
 

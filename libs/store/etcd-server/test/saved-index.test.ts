@@ -1,20 +1,23 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import t from "tap";
+import t, { type Test } from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { encodeRevisionKey } from "@triarch/mvcc";
 import { openLevelStore } from "@triarch/store-level";
 import { silentLogger } from "@triarch/telemetry";
 import { restoreIntoDataDir, type EtcdServer } from "../src/index.ts";
-import { unsavedBytesMin } from "../src/saved-index/index-saver.ts";
+import { unsavedBytesMin as unsavedBytesDefault } from "../src/saved-index/index-saver.ts";
 import { LocalCluster, until } from "./local-cluster.ts";
 
 t.setTimeout(90_000);
 
 const everything = { key: new Uint8Array(1), rangeEnd: new Uint8Array(1) };
-const value = new Uint8Array(1024 * 1024);
-const largeKeys = unsavedBytesMin / value.length + 1;
+const largeKeys = 17;
+const value = new Uint8Array(4 * 1024);
+const unsavedBytesMin = (largeKeys - 1) * value.length;
+const small = { unsavedBytesMin, sweepIntervalMs: 20 };
+const startAlone = (t: Test): Promise<LocalCluster> => LocalCluster.start(t, 1, { ...small, timing: { tickMs: 10 } });
 
 const fileOf = (cluster: LocalCluster, name = "m1"): string => join(cluster.dir(name), "member/db/key-index");
 
@@ -52,7 +55,7 @@ async function loseRow(cluster: LocalCluster, name: string, revision: number): P
 }
 
 t.test("a start from the saved index has the same keys, history and leases", async (t) => {
-  const cluster = await LocalCluster.start(t, 1);
+  const cluster = await startAlone(t);
   const first = (await cluster.leader()).server;
   const { id } = await first.leaseGrant({ id: 0n, ttl: 600 });
   for (const key of ["/leased", "/released"]) await first.put({ key: utf8(key), lease: id });
@@ -73,8 +76,25 @@ t.test("a start from the saved index has the same keys, history and leases", asy
   await cluster.close();
 });
 
+t.test("by default, a store and a restore of 16 MiB save an index", async (t) => {
+  const cluster = await LocalCluster.start(t, 1, { timing: { tickMs: 10 } });
+  const { server } = await cluster.leader();
+  const large = new Uint8Array(unsavedBytesDefault / (largeKeys - 1));
+  for (let i = 0; i < largeKeys; i++) await server.put({ key: utf8(`/large/${i}`), value: large });
+  await until(async () => existsSync(fileOf(cluster)));
+  const file = join(cluster.dir("m1"), "../snapshot.db");
+  await writeFile(file, (await server.snapshot()).chunks);
+  await cluster.stop("m1");
+  t.ok(await start(cluster));
+  await cluster.close();
+
+  const members = [{ name: "restored", peerUrls: ["http://127.0.0.1:0"] }];
+  await restoreIntoDataDir({ file, dataDir: cluster.dir("restored"), members, clusterToken: "restored" });
+  t.ok(existsSync(fileOf(cluster, "restored")));
+});
+
 t.test("a file that is damaged, cut, older than a compaction or newer than the database is ignored", async (t) => {
-  const cluster = await LocalCluster.start(t, 1);
+  const cluster = await startAlone(t);
   const server = await fill(cluster);
   const old = readFileSync(fileOf(cluster));
   await server.deleteRange({ key: utf8("/large/0") });
@@ -95,7 +115,7 @@ t.test("a file that is damaged, cut, older than a compaction or newer than the d
   await until(async () => !readFileSync(fileOf(cluster)).equals(old));
 
   await t.test("a database that has not applied as much", async (t) => {
-    const behind = await LocalCluster.start(t, 1);
+    const behind = await startAlone(t);
     await behind.leader();
     await behind.stop("m1");
     writeFileSync(fileOf(behind), old);
@@ -107,7 +127,7 @@ t.test("a file that is damaged, cut, older than a compaction or newer than the d
 });
 
 t.test("a single member that has lost a row saves no snapshot, stops, and then reads all rows", async (t) => {
-  const cluster = await LocalCluster.start(t, 1);
+  const cluster = await startAlone(t);
   await fill(cluster);
   await cluster.stop("m1");
   await loseRow(cluster, "m1", 5);
@@ -120,7 +140,7 @@ t.test("a single member that has lost a row saves no snapshot, stops, and then r
 });
 
 t.test("a follower finds a lost row by itself, and takes a peer's data", async (t) => {
-  const cluster = await LocalCluster.start(t, 3);
+  const cluster = await LocalCluster.start(t, 3, small);
   await fill(cluster, ["m1", "m2", "m3"]);
   const [victim = ""] = await cluster.followers();
   await cluster.stop(victim);
@@ -136,7 +156,7 @@ t.test("a follower finds a lost row by itself, and takes a peer's data", async (
 });
 
 t.test("a restore saves the index of what it has written", async (t) => {
-  const cluster = await LocalCluster.start(t, 1);
+  const cluster = await startAlone(t);
   const server = await fill(cluster);
   const { id } = await server.leaseGrant({ id: 0n, ttl: 600 });
   for (const key of ["/omitted/é", "/replaced", "/leased", "/leased"]) await server.put({ key: utf8(key), lease: id });
@@ -161,7 +181,14 @@ t.test("a restore saves the index of what it has written", async (t) => {
     for (const keepsIndex of [true, false]) {
       await cluster.stop("m1");
       rmSync(cluster.dir("m1"), { recursive: true });
-      await restoreIntoDataDir({ file, dataDir: cluster.dir("m1"), members, clusterToken: "test", ...options });
+      await restoreIntoDataDir({
+        file,
+        dataDir: cluster.dir("m1"),
+        members,
+        clusterToken: "test",
+        unsavedBytesMin,
+        ...options,
+      });
       if (!keepsIndex) rmSync(fileOf(cluster));
       t.equal(await start(cluster), keepsIndex);
       const restored = cluster.member("m1").server;

@@ -27,6 +27,7 @@ export function clientAuth(
     readonly applied: AppliedWaiter;
     readonly clock: Clock;
     readonly tokens: TokenOptions;
+    readonly bcryptCost?: number | undefined;
   },
 ): ClientAuth {
   const { auth, applied, clock } = options;
@@ -34,7 +35,7 @@ export function clientAuth(
   if (options.tokens.kind === "simple" && options.tokens.ttlMs !== undefined) auth.tokens.setTtl(options.tokens.ttlMs);
   const tokens = jwt ?? simpleTokenReader(auth, indexOfToken);
   return {
-    passwords: new Passwords(platform),
+    passwords: new Passwords(platform, options.bcryptCost),
     jwt,
     tokens,
     tokenKnown: (token) => {

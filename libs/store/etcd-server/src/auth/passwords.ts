@@ -5,7 +5,7 @@ import { EtcdServerError } from "../server/errors.ts";
 /** Hashes and comparisons in flight, each of which takes about 100 ms. Excess calls get "too many requests". */
 export const passwordsPendingMax = 64;
 /** bcrypt's work factor, etcd's default of 2^10 rounds. A stored hash records its own cost. */
-const bcryptCost = 10;
+const bcryptCostDefault = 10;
 
 export type PasswordJob =
   | { readonly kind: "hash"; readonly password: string; readonly cost: number }
@@ -25,18 +25,20 @@ interface Waiting {
  */
 export class Passwords {
   readonly #platform: Platform;
+  readonly #cost: number;
   readonly #waiting = new Map<number, Waiting>();
   #worker: Worker | undefined;
   #lastId = 0;
   #closed = false;
 
-  constructor(platform: Platform) {
+  constructor(platform: Platform, cost = bcryptCostDefault) {
     this.#platform = platform;
+    this.#cost = cost;
   }
 
   /** @throws EtcdServerError "tooManyRequests" | "stopped" */
   async hash(password: string): Promise<string> {
-    return (await this.#run({ kind: "hash", password, cost: bcryptCost })) as string;
+    return (await this.#run({ kind: "hash", password, cost: this.#cost })) as string;
   }
 
   /**

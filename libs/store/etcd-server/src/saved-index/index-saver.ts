@@ -20,6 +20,7 @@ export interface IndexSaverParts {
   readonly flusher: Flusher;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly unsavedBytesMin: number;
 }
 
 class Overtaken extends Error {}
@@ -61,7 +62,7 @@ export class IndexSaver {
     const { sizeBytes, compactRevision, isCompacting } = machine.state.mvcc;
     if (isCompacting || clock.monotonicMs() < this.#retryAtMs) return false;
     const savedBytes = this.#saved?.compactRevision === compactRevision ? this.#saved.sizeBytes : 0;
-    return sizeBytes - savedBytes >= Math.max(unsavedBytesMin, unsavedShareMin * sizeBytes);
+    return sizeBytes - savedBytes >= Math.max(this.#parts.unsavedBytesMin, unsavedShareMin * sizeBytes);
   }
 
   async #save(): Promise<void> {

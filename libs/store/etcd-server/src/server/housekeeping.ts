@@ -10,7 +10,7 @@ import { autoCompactor, type AutoCompactionPolicy, type AutoCompactor } from "./
 import type { CompactionProgressFile } from "./compaction-progress.ts";
 import type { Consensus } from "./consensus.ts";
 import type { LeaderWaiter } from "./leader-waiter.ts";
-import { revokesPerSweepMax, sweepIntervalMs } from "./limits.ts";
+import { revokesPerSweepMax } from "./limits.ts";
 import type { PendingProposals } from "./pending-proposals.ts";
 import type { Proposer } from "./proposer.ts";
 import type { SpaceController } from "./space-controller.ts";
@@ -28,6 +28,7 @@ export interface HousekeepingOptions {
   readonly space: SpaceController;
   readonly indexSaver: IndexSaver;
   readonly clock: Clock;
+  readonly sweepIntervalMs: number;
   /** Added to each lease when this member becomes leader, to make up for the time that the election may have taken. */
   readonly leaseExtensionMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
@@ -54,7 +55,7 @@ export class Housekeeping {
     const { consensus, clock, autoCompaction } = options;
     this.#stopLeaderWatch = consensus.onLeaderChange(() => this.#followLeadership());
     this.#followLeadership();
-    this.#sweeper = platform.timers.every(sweepIntervalMs, () => this.#sweep());
+    this.#sweeper = platform.timers.every(options.sweepIntervalMs, () => this.#sweep());
     const saved = options.compactionProgress.read(options.state.mvcc.revision);
     this.#autoCompactor = autoCompactor(autoCompaction, clock.monotonicMs(), saved);
     const { pollIntervalMs } = this.#autoCompactor;

@@ -36,6 +36,8 @@ export interface RestoreMemberOptions {
   readonly continueAtRevision?: number;
   /** For a file without the checksum at its end, such as a copied `member/snap/db`. */
   readonly skipHashCheck?: boolean;
+  /** As in `MemberOptions`: a smaller store is restored without a saved key index. */
+  readonly unsavedBytesMin?: number;
   readonly review?: RowReview;
   /** Called after each batch with the number of rows written. It may throw to cancel. */
   readonly onProgress?: (rows: number) => void;
@@ -172,7 +174,7 @@ async function fillDatabase(
   if (compactRevision >= 0) await loader.compact(compactRevision);
   await loader.flush();
   if (compactRevision >= 0) await level.write(compactionRows(compactRevision));
-  if (loader.index.sizeBytes >= unsavedBytesMin)
+  if (loader.index.sizeBytes >= (options.unsavedBytesMin ?? unsavedBytesMin))
     await saveIndex(platform, level.directory, loader.index, { revision, compactRevision });
   return { revision, snapshotRevision, rows: loader.count };
 }
