@@ -19,6 +19,7 @@ import { generateAgeKey } from "@triarch/backup";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
 import { FakeClock } from "@triarch/time";
+import { inlineTransfers } from "./inline-transfers.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
 import { resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
@@ -27,9 +28,9 @@ const timeout = 110_000;
 t.setTimeout(timeout);
 t.jobs = 6;
 
-/** Most conditions list a directory, and the controller acts only once a second. */
+/** Most conditions list a directory. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + timeout; !(await holds()); await delay(100))
+  for (const endMs = performance.now() + timeout; !(await holds()); await delay(50))
     if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds.toString()}`);
 }
 
@@ -43,9 +44,21 @@ async function startServer(t: Test) {
     directory: join(root, "snapshots"),
     bundleFile: join(root, "bundle.json"),
   };
-  const backupLimits = { cutIntervalMs: 0, directoryAuditMs: 0, bucketAuditMs: 1_000, extraSnapshotPauseMs: 0 };
+  const backupLimits = {
+    tickMs: 100,
+    cutIntervalMs: 0,
+    directoryAuditMs: 0,
+    bucketAuditMs: 300,
+    extraSnapshotPauseMs: 0,
+  };
   const clock = new FakeClock(Date.UTC(2026, 10, 21));
-  const cluster = await LocalCluster.start(t, 1, { installation, backupLimits, clock: wallClockOf(clock) });
+  const cluster = await LocalCluster.start(t, 1, {
+    installation,
+    backupLimits,
+    backupPlatform: inlineTransfers,
+    timing: { tickMs: 10 },
+    clock: wallClockOf(clock),
+  });
   const { server, name } = await cluster.leader();
   const { content, recipient } = await generateAgeKey();
   mkdirSync(join(pki, "ledger.d"), { recursive: true });
@@ -257,7 +270,7 @@ t.test(
   "a new leader that has never used the directory does not write into its bare mount point",
   { timeout },
   async (t) => {
-    const cluster = await LocalCluster.start(t, 3);
+    const cluster = await LocalCluster.start(t, 3, { backupLimits: { tickMs: 100 }, backupPlatform: inlineTransfers });
     const { server, name } = await cluster.leader();
     const directory = join(t.testdirName, "share");
     await setSchedule(server, { intervalMs: 3_600_000, directory, keepCount: 5, continuous: false });

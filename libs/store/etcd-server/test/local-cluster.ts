@@ -1,7 +1,21 @@
 import { join } from "node:path";
+import { backupExtension } from "@triarch/archive";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { freePorts } from "@triarch/test-ports";
-import { startStore, type EtcdServer, type InitialMember, type RunningStore, type StoreOptions } from "../src/index.ts";
+import {
+  startStore,
+  startStoreMember,
+  type EtcdServer,
+  type InitialMember,
+  type RunningStore,
+  type StoreOptions,
+} from "../src/index.ts";
+
+interface ClusterOptions extends Partial<StoreOptions> {
+  /** The platform of the backup controller alone. */
+  readonly backupPlatform?: Platform;
+}
 
 interface Teardown {
   testdir(content: Readonly<Record<string, never>>): string;
@@ -17,11 +31,11 @@ interface Member {
 export class LocalCluster {
   readonly #root: string;
   readonly #members: readonly InitialMember[];
-  readonly #options: Partial<StoreOptions>;
+  readonly #options: ClusterOptions;
   readonly #running = new Map<string, Member>();
   readonly #ids = new Map<string, bigint>();
 
-  static async start(t: Teardown, size: number, options: Partial<StoreOptions> = {}): Promise<LocalCluster> {
+  static async start(t: Teardown, size: number, options: ClusterOptions = {}): Promise<LocalCluster> {
     const ports = await freePorts(size);
     const members = ports.map((port, i) => ({ name: `m${i + 1}`, peerUrls: [`http://127.0.0.1:${port}`] }));
     const cluster = new LocalCluster(t.testdir({}), members, options);
@@ -30,7 +44,7 @@ export class LocalCluster {
     return cluster;
   }
 
-  private constructor(root: string, members: readonly InitialMember[], options: Partial<StoreOptions>) {
+  private constructor(root: string, members: readonly InitialMember[], options: ClusterOptions) {
     this.#root = root;
     this.#members = members;
     this.#options = options;
@@ -65,7 +79,7 @@ export class LocalCluster {
       (more.initialMembers ?? this.#members).find((member) => member.name === name)?.peerUrls[0] ?? "",
     );
     const failed = Promise.withResolvers<string>();
-    const store = await startStore({
+    const options: StoreOptions = {
       name,
       dataDir: this.dir(name),
       clusterToken: "test",
@@ -76,7 +90,12 @@ export class LocalCluster {
       ...this.#options,
       ...more,
       onFatal: (error) => failed.resolve(error.message),
-    });
+    };
+    const { backupPlatform } = this.#options;
+    const startExtension = backupPlatform && backupExtension(backupPlatform, options, options);
+    const store = await (startExtension
+      ? startStoreMember(systemPlatform, { ...options, startExtension })
+      : startStore(options));
     this.#ids.set(name, store.memberId);
     this.#running.set(name, { store, failed: failed.promise });
     return store;

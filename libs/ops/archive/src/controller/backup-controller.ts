@@ -71,7 +71,7 @@ export class BackupController {
     this.#review = new PolicyReview(platform, options, this.records);
     this.#histories = new HistoryKeeper(platform, options);
     this.#clusterKeys = options.installation && new ClusterKeys(platform, options.installation);
-    this.#timer = options.timers.every(tickMs, () => this.#tick());
+    this.#timer = options.timers.every(options.limits.tickMs ?? tickMs, () => this.#tick());
     this.#unsubscribe = options.store.onLeaderChange(() => queueMicrotask(() => this.#tick()));
   }
 

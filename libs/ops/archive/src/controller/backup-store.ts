@@ -82,7 +82,10 @@ export const backupLimitsDefault = {
   /** All segments in a directory. */
   segmentBytesMax: 2 * 1024 * 1024 * 1024,
 };
-export type BackupLimits = typeof backupLimitsDefault;
+export type BackupLimits = typeof backupLimitsDefault & {
+  /** The controller does its periodic work this often. Default 1 s. */
+  tickMs?: number;
+};
 
 export interface BackupOptions {
   readonly store: BackupStore;
