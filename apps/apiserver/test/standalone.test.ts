@@ -10,6 +10,7 @@ import { loadKubeconfig } from "@triarch/client";
 import { freePort } from "@triarch/test-ports";
 import { standaloneFiles } from "../src/main.ts";
 import { configMap, token, until } from "./support/fixtures.ts";
+import { runMain } from "./support/run-main.ts";
 
 const program = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 const folder = await mkdtemp(join(tmpdir(), "standalone-"));
@@ -25,8 +26,18 @@ interface Process {
   stderr(): string;
 }
 
+const flagsFor = (port: number): string[] => [
+  "--standalone",
+  "--port",
+  String(port),
+  "--data-dir",
+  folder,
+  "--log-level",
+  "warn",
+];
+
 function start(port: number, ...more: readonly string[]): Process {
-  const args = [program, "--standalone", "--port", String(port), "--data-dir", folder, "--log-level", "warn", ...more];
+  const args = [program, ...flagsFor(port), ...more];
   const child = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "pipe"] });
   running.add(child);
   let stderr = "";
@@ -89,7 +100,7 @@ t.test("acknowledged writes survive a kill", async (t) => {
     [],
   );
 
-  const intruder = start(await freePort(), "--plain-http", "--token", token);
+  const intruder = runMain([...flagsFor(await freePort()), "--plain-http"]);
   t.equal(await intruder.exited, 1);
   t.match(intruder.stderr(), /another process has the database open/);
   second.child.kill("SIGTERM");
@@ -100,7 +111,8 @@ t.test("acknowledged writes survive a kill", async (t) => {
 t.test("with TLS of its own: the administrator's certificate and kubeconfig are in the data directory", async (t) => {
   const port = await freePort();
   const url = `https://127.0.0.1:${port}`;
-  const server = start(port);
+  const server = runMain(flagsFor(port));
+  t.teardown(() => server.signal("SIGTERM"));
   const files = standaloneFiles(folder);
   const read = () => Promise.all([files.ca, files.adminCert, files.adminKey].map((file) => readFile(file, "utf8")));
   await until("certificates", () => read().then(Boolean, () => false));
@@ -110,7 +122,7 @@ t.test("with TLS of its own: the administrator's certificate and kubeconfig are 
   await ready(url, dispatcher);
   const response = await request(`${url}/api/v1/namespaces/default`, { dispatcher });
   t.match(await response.body.json(), { metadata: { name: "default" } });
-  server.child.kill("SIGTERM");
+  server.signal("SIGTERM");
   t.equal(await server.exited, 0);
 
   const kubeconfig = join(folder, "kubeconfig");
@@ -123,9 +135,10 @@ t.test("with TLS of its own: the administrator's certificate and kubeconfig are 
   t.equal((await stat(kubeconfig)).mode & 0o777, 0o600);
 
   await writeFile(kubeconfig, "the user's own");
-  const again = start(port);
+  const again = runMain(flagsFor(port));
+  t.teardown(() => again.signal("SIGTERM"));
   await ready(url, dispatcher);
-  again.child.kill("SIGTERM");
+  again.signal("SIGTERM");
   t.equal(await again.exited, 0);
   t.equal(await readFile(kubeconfig, "utf8"), "the user's own");
 });

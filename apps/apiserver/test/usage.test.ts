@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
+import { runMain } from "./support/run-main.ts";
 
 const program = fileURLToPath(new URL("../src/main.ts", import.meta.url));
 
@@ -14,7 +15,12 @@ interface Run {
   readonly stderr: string;
 }
 
-async function run(...args: readonly string[]): Promise<Run> {
+async function runHere(args: readonly string[]): Promise<Run> {
+  const running = runMain(args);
+  return { code: await running.exited, stderr: running.stderr() };
+}
+
+async function runProcess(args: readonly string[]): Promise<Run> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ["ignore", "ignore", "pipe"] });
   let stderr = "";
   child.stderr.setEncoding("utf8").on("data", (chunk: string) => {
@@ -33,19 +39,21 @@ t.test("invalid invocations print one line, and the exit code distinguishes usag
   t.teardown(() => blocker.close());
   await new Promise((resolve) => blocker.once("listening", resolve));
   const port = String((blocker.address() as AddressInfo).port);
-  const cases: readonly [readonly string[], number, RegExp][] = [
-    [[], 2, /specify --config FILE or --standalone/],
-    [["--standalone", "--port", "x"], 2, /a port from 0 to 65535/],
-    [["--config", join(folder, "none.yaml")], 1, /can't read .*none\.yaml: ENOENT/],
-    [["--config", config], 2, /m1\.yaml: listen: unknown field/],
+  const cases: readonly [typeof runHere, readonly string[], number, RegExp][] = [
+    [runHere, [], 2, /specify --config FILE or --standalone/],
+    // The parser of the flags writes to the real standard error.
+    [runProcess, ["--standalone", "--port", "x"], 2, /a port from 0 to 65535/],
+    [runHere, ["--config", join(folder, "none.yaml")], 1, /can't read .*none\.yaml: ENOENT/],
+    [runHere, ["--config", config], 2, /m1\.yaml: listen: unknown field/],
     [
+      runHere,
       ["--standalone", "--plain-http", "--log-level", "silent", "--data-dir", join(folder, "data"), "--port", port],
       1,
       /is in use by another process/,
     ],
   ];
-  for (const [args, code, text] of cases) {
-    const result = await run(...args);
+  for (const [run, args, code, text] of cases) {
+    const result = await run(args);
     t.equal(result.code, code, args.join(" "));
     t.match(result.stderr, text);
     t.equal(result.stderr.includes("    at "), false, "no stack trace");
