@@ -16,10 +16,10 @@ const server = await startTestServer();
 t.teardown(() => server.close());
 
 const path = "/api/v1/namespaces/default/configmaps";
-// A gigabyte passes through here.
 t.setTimeout(110_000);
 
-const itemCount = 200;
+/** More bytes than the protobuf encoder keeps between measuring and sending. */
+const itemCount = 45;
 const filler = "x".repeat(100_000);
 const meta = "g=meta.k8s.io;v=v1";
 
@@ -97,11 +97,12 @@ t.test("a released part's buffer is reused", (t) => {
   t.end();
 });
 
-t.test("50 lists of 20 MB at once on one connection", { timeout: 100_000 }, async (t) => {
+t.test("50 lists of several parts at once on one connection", async (t) => {
   const opened = session();
-  const wanted = itemCount * filler.length;
+  const wanted = 4 * listPartBytes;
+  const limit = Math.ceil(wanted / filler.length);
   const read = async () => {
-    const stream = opened.request(head("application/json"));
+    const stream = opened.request({ ...head("application/json"), ":path": `${path}?limit=${limit}` });
     let sizeBytes = 0;
     let checksum = 0;
     for await (const chunk of stream as AsyncIterable<Buffer>) {
