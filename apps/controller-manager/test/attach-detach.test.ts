@@ -57,7 +57,7 @@ await withVirtualCluster({ prepare }, async ({ client, informers, until, time, s
     await until(() => reported("n1")?.[0]?.name === uniqueName);
     await client.patch(nodes, { name: "n1" }, { status: { volumesInUse: [uniqueName] } }, status);
 
-    await reportNode(client, "n1", false);
+    await reportNode(client, time, "n1", false);
     await client.delete(pods, { namespace, name: "first" }, { gracePeriodSeconds: 0 });
     await createPod("second", "n2");
     const stored = informers.get<Event>(events).lister;

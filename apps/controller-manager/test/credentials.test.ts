@@ -5,20 +5,19 @@ import t from "tap";
 import type { CertificateSigningRequest as Csr, Secret } from "@triarch/apimachinery";
 import { bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs } from "@triarch/client";
-import { certificateInfo, createCsr, ensureCa, isIssuedBy } from "@triarch/pki";
+import { certificateInfo, createCsr, ensureCa, ensureSigningKey, isIssuedBy } from "@triarch/pki";
 import { csrRef } from "../src/credentials/csr-controllers.ts";
 import { csrDeleteAtMs, csrPhase, nodeClientSigner } from "../src/credentials/csr-policy.ts";
 import { startCluster } from "./support/cluster.ts";
 
-const dataDir = t.testdir();
-const pki = join(dataDir, "pki");
+const pki = t.testdir();
 const ca = await ensureCa(pki, "ca", { commonName: "ca", nowMs: Date.now(), validityDays: 1 });
 const credentials = {
   clusterSigningCertFile: join(pki, "ca.crt"),
   clusterSigningKeyFile: join(pki, "ca.key"),
   serviceAccountPrivateKeyFile: join(pki, "sa.key"),
 };
-const cluster = await startCluster({ dataDir, prepare: () => undefined, credentials });
+const cluster = await startCluster({ credentials, serviceAccountKeyPem: await ensureSigningKey(pki, "sa") });
 const { client } = cluster;
 t.teardown(() => cluster.close());
 

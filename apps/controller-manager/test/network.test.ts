@@ -20,8 +20,6 @@ t.setTimeout(240_000);
 t.test("addresses are assigned once, and reused after release", { timeout: 240_000 }, async (t) => {
   const network = { nodeCidrMaskSize: 26, loadBalancerPool: parseAddressPool("192.0.2.10-192.0.2.11") ?? [] };
   const cluster = await startCluster({
-    dataDir: t.testdir(),
-    prepare: () => undefined,
     network: { clusterCidr: "10.244.0.0/24,fd00::/56", network },
   });
   t.teardown(() => cluster.close());

@@ -37,14 +37,14 @@ async function withNodes(
 ) {
   const options = {
     prepare,
-    heartbeats: true,
+    heartbeats: "outdated" as const,
     nodeMonitorGracePeriodMs: 40_000,
     controllerOptions: { nodeFailoverMs },
   };
   await withVirtualCluster(options, async (cluster) => {
     const { client, informers, time, until } = cluster;
     const names = Array.from({ length: count }, (_, index) => `n${index + 1}`);
-    for (const name of names.slice(3)) await addNode(client, name);
+    for (const name of names.slice(3)) await addNode(client, time, name);
     for (const name of names) {
       await client.patch(
         nodes,

@@ -16,7 +16,7 @@ async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
 }
 
 t.test("a controller writes as its own account, also after that account is deleted", async (t) => {
-  const cluster = await startCluster({ dataDir: t.testdir(), prepare: () => {} });
+  const cluster = await startCluster({});
   t.teardown(() => cluster.close());
   const { client } = cluster;
   const path = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolic";
@@ -55,7 +55,7 @@ t.test("a controller writes as its own account, also after that account is delet
 
 t.test("an informer of one name is not shared with those that need every object", async (t) => {
   const rootCasOf = (informers: SharedInformers) => informers.named(resourceRefs.configMaps, "kube-root-ca.crt").lister;
-  const cluster = await startCluster({ dataDir: t.testdir(), prepare: rootCasOf });
+  const cluster = await startCluster({ prepare: rootCasOf });
   t.teardown(() => cluster.close());
   const { client, informers } = cluster;
   const configMap: ConfigMap = { metadata: { namespace: "default", name: "large" }, data: { content: "x" } };

@@ -40,7 +40,7 @@ function wrapClient(client: KubeClient): KubeClient {
 }
 
 t.setTimeout(170_000);
-await withVirtualCluster({ prepare: () => undefined, wrapClient }, async ({ client, informers, time, until }) => {
+await withVirtualCluster({ wrapClient }, async ({ client, informers, time, until }) => {
   const informer = informers.get<Pod>(resourceRefs.pods);
   for (const { name, ref, spec, readyMin, activeMax } of workloads) {
     const key = { namespace: name, name };

@@ -1,16 +1,19 @@
-// A real API server in this process, all controllers on it, and a stand-in for scheduler and kubelets.
-import { seededRng, systemClock, systemTimers } from "@triarch/base";
-import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
+// A real API server in this thread on a store in memory, all controllers on it, and a stand-in for scheduler and kubelets.
+import type { Node } from "@triarch/apimachinery";
+import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { memoryStore } from "@triarch/etcd-server";
+import { adminToken, serveApi } from "@triarch/kube-apiserver";
 import { systemPlatform } from "@triarch/platform";
-import { nameOf } from "@triarch/reconcile";
-import { createLogger, Registry } from "@triarch/telemetry";
+import { nameOf, nodeReadiness } from "@triarch/reconcile";
+import { createLogger, Registry, silentLogger } from "@triarch/telemetry";
+import type { FakeClock } from "@triarch/time";
 import { createManager } from "../../src/manager.ts";
 import { SharedInformers, type ControllerOptions } from "../../src/controller.ts";
 import type { CredentialFlags } from "../../src/credentials/options.ts";
 import { runNodeAgent } from "./node-agent.ts";
 import { addNode, reportNode } from "./nodes.ts";
-import type { VirtualTime } from "./virtual-time.ts";
+import { Traffic } from "./traffic.ts";
 
 const managerToken = "manager";
 const managerUser = { name: "system:kube-controller-manager", uid: "", groups: [] };
@@ -26,40 +29,51 @@ export interface TestCluster {
   readonly unreadyNodes: Set<string>;
   /** Stops the controllers in the middle of their work, and starts new ones with empty memory. */
   readonly changeLeader: () => Promise<void>;
+  /** Resolves when only a timer can cause more work. */
+  readonly settled: () => Promise<void>;
   close(): Promise<void>;
 }
 
 export interface TestClusterOptions {
   readonly credentials?: CredentialFlags;
+  /** Absent: the API server generates one. */
+  readonly serviceAccountKeyPem?: string;
   readonly network?: Pick<ControllerOptions, "clusterCidr" | "network">;
-  readonly time?: VirtualTime;
-  /** Whether nodes post their status every 2 s of virtual time. */
-  readonly heartbeats?: boolean;
+  readonly time?: FakeClock;
+  /** Whether nodes post their status every 2 s of virtual time, or only when it is outdated, as those with a Lease do. */
+  readonly heartbeats?: "always" | "outdated";
   readonly controllerOptions?: Partial<ControllerOptions>;
   /** Wraps the client of each leader, to inject faults or stand in for an API. */
   readonly wrapClient?: (client: KubeClient) => KubeClient;
-  readonly dataDir: string;
   /** Called before the informers start, to request those that the test reads. */
-  readonly prepare: (informers: SharedInformers) => void;
+  readonly prepare?: (informers: SharedInformers) => void;
   /** Absent: nodes need no heartbeat. */
   readonly nodeMonitorGracePeriodMs?: number;
 }
 
 export async function startCluster(options: TestClusterOptions): Promise<TestCluster> {
-  const { dataDir, prepare, time, wrapClient = (client) => client, nodeMonitorGracePeriodMs = 3_600_000 } = options;
+  const { prepare, time, wrapClient = (client) => client, nodeMonitorGracePeriodMs = 3_600_000 } = options;
   const token = "sesame";
-  const master = await startApiServer({
-    ...(await standaloneMaster({
-      dataDir,
-      port: 0,
-      token,
-      secure: false,
-      serviceCidr: "10.96.0.0/16",
-      logLevels: "silent",
-    })),
+  const [clock, timers, rng] = [time ?? systemClock, time ?? systemPlatform.timers, seededRng(1)];
+  const traffic = new Traffic();
+  // The timeouts of the server and the connections stay on real time, since a request takes none of the fake.
+  const platform = {
+    ...systemPlatform,
+    network: traffic.network,
+    clock: { ...systemClock, nowMs: () => clock.nowMs() },
+  };
+  const store = memoryStore({ clock: systemClock });
+  const master = await serveApi(platform, {
+    store,
+    listen: [{ host: "127.0.0.1", port: 0 }],
+    tls: undefined,
+    advertise: undefined,
     tokens: [adminToken(token), { token: managerToken, user: managerUser }],
-    // The controllers under test create the namespaces' default objects.
-    furnishesNamespaces: false,
+    serviceAccountKeyPem: options.serviceAccountKeyPem,
+    kubeletClient: undefined,
+    serviceCidr: "10.96.0.0/16",
+    logger: silentLogger,
+    metrics: new Registry(),
   });
   const [address] = master.addresses;
   if (address === undefined) throw new Error("the API server listens nowhere");
@@ -74,23 +88,21 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
       },
     },
   });
-  const [clock, rng] = [time ?? systemClock, seededRng(1)];
   const clientOf = (bearer: string) => {
     const access = { servers: [`http://${address.host}:${address.port}`], token: bearer, insecureSkipTlsVerify: false };
-    return createKubeClient({ access, clock: systemClock, rng, userAgent: "controllers-test" });
+    return createKubeClient({ access, clock: platform.clock, rng, userAgent: "controllers-test" }, { platform });
   };
-  const observed = (direct: KubeClient): KubeClient => time?.observe(direct) ?? direct;
-  const client = observed(clientOf(token));
+  const client = traffic.observe(clientOf(token));
   // Each controller has only its role, as in a cluster. `close` fails if one lacked a permission.
   const managerClient = clientOf(managerToken);
   const lead = (): (() => Promise<void>) => {
     const term = new AbortController();
     const running = createManager(systemPlatform, {
-      platform: systemPlatform,
-      client: wrapClient(observed(managerClient)),
-      withToken: (tokens) => wrapClient(observed(managerClient.withToken(tokens))),
+      platform: { ...systemPlatform, clock, timers },
+      client: wrapClient(traffic.observe(managerClient)),
+      withToken: (tokens) => wrapClient(traffic.observe(managerClient.withToken(tokens))),
       clock,
-      timers: time ?? systemTimers,
+      timers,
       rng,
       logger,
       registry: new Registry(),
@@ -110,18 +122,20 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
   };
   const informers = new SharedInformers(systemPlatform, { client, clock, rng, logger });
   const stop = new AbortController();
-  prepare(informers);
+  prepare?.(informers);
   const [silentNodes, unreadyNodes] = [new Set<string>(), new Set<string>()];
   const agent = runNodeAgent(client, informers, { nodes: nodeNames, silent: silentNodes, time });
-  for (const name of nodeNames) await addNode(client, name, name === "n1" ? { disk: "ssd" } : {});
+  for (const name of nodeNames) await addNode(client, clock, name, name === "n1" ? { disk: "ssd" } : {});
   await informers.start(stop.signal);
   const heartbeat = (): void => {
-    const alive = informers
-      .get(resourceRefs.nodes)
+    const isOutdated = (node: Node) => nodeReadiness(node) !== (unreadyNodes.has(nameOf(node)) ? "False" : "True");
+    const reporting = informers
+      .get<Node>(resourceRefs.nodes)
       .lister.list()
+      .filter((node) => options.heartbeats === "always" || isOutdated(node))
       .map(nameOf)
       .filter((name) => !silentNodes.has(name));
-    void Promise.allSettled(alive.map((name) => reportNode(client, name, !unreadyNodes.has(name))));
+    void Promise.allSettled(reporting.map((name) => reportNode(client, clock, name, !unreadyNodes.has(name))));
   };
   const heartbeats = options.heartbeats ? time?.every(2_000, heartbeat) : undefined;
   let resign = lead();
@@ -135,12 +149,14 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
       await resign();
       resign = lead();
     },
+    settled: () => traffic.settled(),
     close: async () => {
       heartbeats?.cancel();
       stop.abort();
       await Promise.all([resign(), agentStopped]);
       await Promise.all([client.close(), managerClient.close()]);
       await master.close();
+      await store.close();
       if (lackedRights.length > 0)
         throw new Error(`controllers may not do what they have to: ${[...new Set(lackedRights)].join("")}`);
     },

@@ -8,13 +8,14 @@ import {
   type ResourceRef,
   type WatchOptions,
 } from "@triarch/client";
-import { intercept, type VirtualTime } from "./virtual-time.ts";
+import type { FakeClock } from "@triarch/time";
+import { intercept } from "./intercept.ts";
 
 export class Faults {
   readonly injected = { delays: 0, conflicts: 0, lostRequests: 0, lostResponses: 0 };
-  #active: { readonly rng: Rng; readonly time: VirtualTime } | undefined;
+  #active: { readonly rng: Rng; readonly time: FakeClock } | undefined;
 
-  start(rng: Rng, time: VirtualTime): void {
+  start(rng: Rng, time: FakeClock): void {
     this.#active = { rng, time };
   }
 

@@ -6,10 +6,10 @@
 import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
 import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { createWorkQueue, namespaceIndex, objectKey, runWorkers, splitKey } from "@triarch/informer";
-import { systemClock } from "@triarch/base";
+import { systemClock, type Clock } from "@triarch/base";
 import { controllerOf, hasEnded, targetNodeOf, uidOf } from "@triarch/reconcile";
+import type { FakeClock } from "@triarch/time";
 import { nodeIndex, nowOf, type SharedInformers } from "../../src/controller.ts";
-import type { VirtualTime } from "./virtual-time.ts";
 
 /** On virtual time, a pod takes longer to start than a scenario takes to send its next request. */
 const startupMs = 300;
@@ -22,11 +22,12 @@ export function runNodeAgent(
     silent,
     time,
   }: {
-    readonly time: VirtualTime | undefined;
+    readonly time: FakeClock | undefined;
     readonly nodes: readonly string[];
     readonly silent: ReadonlySet<string>;
   },
 ): (signal: AbortSignal) => Promise<void> {
+  const clock = time ?? systemClock;
   const pods = informers.get<Pod>(resourceRefs.pods);
   const registered = informers.get<Node>(resourceRefs.nodes);
   /** The uids of the pods that each owner has had for each index. */
@@ -78,7 +79,7 @@ export function runNodeAgent(
         await client.patch(
           resourceRefs.pods,
           splitKey(key),
-          { metadata: { uid }, status: statusOf(pod, placeOf(pod).ip, "137") },
+          { metadata: { uid }, status: statusOf(clock, pod, placeOf(pod).ip, "137") },
           { type: "strategic", subresource: "status" },
         );
       }
@@ -93,7 +94,7 @@ export function runNodeAgent(
       return;
     }
     if (hasEnded(pod)) return;
-    const wanted = statusOf(pod, ip, exitCodeOf(pod));
+    const wanted = statusOf(clock, pod, ip, exitCodeOf(pod));
     const present = pod.status?.conditions ?? [];
     const right =
       pod.status?.phase === wanted.phase &&
@@ -133,7 +134,7 @@ export function runNodeAgent(
   };
 }
 
-function statusOf(pod: Pod, podIP: string, exit: string | undefined) {
+function statusOf(clock: Clock, pod: Pod, podIP: string, exit: string | undefined) {
   const annotations = pod.metadata?.annotations ?? {};
   const isBad = (pod.spec?.containers ?? []).some((container) => container.image === "bad:1");
   const names = (pod.spec?.containers ?? []).map((container) => container.name).join(" ");
@@ -148,7 +149,7 @@ function statusOf(pod: Pod, podIP: string, exit: string | undefined) {
   const condition = (type: string, why: typeof trouble): PodCondition => {
     const status = why === undefined ? "True" : "False";
     const known = pod.status?.conditions?.find((condition) => condition.type === type);
-    const now = nowOf(systemClock).text;
+    const now = nowOf(clock).text;
     const lastTransitionTime = known?.status === status ? (known.lastTransitionTime ?? now) : now;
     return { type, status, lastTransitionTime, reason: "", message: "", ...why };
   };

@@ -5,7 +5,6 @@ import { recordedLines } from "@triarch/test-support";
 import { cleanUp, play, type Scenario } from "./replay.ts";
 import type { VirtualCluster } from "./virtual-cluster.ts";
 
-t.setTimeout(600_000);
 const selected = new RegExp(process.env["SCENARIO"] ?? "");
 /** The recorded API server dropped a StatefulSet's maxUnavailable and ours keeps it, so the replay does not send it. */
 const asStored = (key: string, value: unknown): unknown => (key === "maxUnavailable" ? undefined : value);

@@ -3,7 +3,7 @@ import { resourceRefs } from "@triarch/client";
 import { stableJson } from "@triarch/reconcile";
 import { addNode, reportNode } from "./nodes.ts";
 import { Camera, normal, type Picture } from "./picture.ts";
-import type { VirtualCluster } from "./virtual-cluster.ts";
+import { pollMs, type VirtualCluster } from "./virtual-cluster.ts";
 
 /** In virtual time. */
 const stillMs = 700;
@@ -37,7 +37,7 @@ export async function play(cluster: VirtualCluster, scenario: Scenario): Promise
     const { call, picture, eventsIncomplete } = step;
     if (call.method === "SIM") await simulate(cluster, call.path);
     else if (call.method !== "WAIT") await send(cluster, camera, step);
-    await cluster.time.sleep();
+    await cluster.time.sleep(pollMs);
     if (picture === undefined) continue;
     const compared = (whole: Picture): Picture => normal(eventsIncomplete ? { ...whole, events: undefined } : whole);
     const difference = await expectPicture(cluster, camera, compared(picture), () =>
@@ -75,13 +75,13 @@ async function send({ client }: VirtualCluster, camera: Camera, { call, answer }
   );
 }
 
-async function simulate({ client, silentNodes, unreadyNodes }: VirtualCluster, command: string): Promise<void> {
+async function simulate({ client, time, silentNodes, unreadyNodes }: VirtualCluster, command: string): Promise<void> {
   const name = /node (\S+)/.exec(command)?.[1] ?? "";
   const actions: Record<string, () => unknown> = {
-    add: () => addNode(client, name),
+    add: () => addNode(client, time, name),
     remove: () => silentNodes.add(name) && client.delete(resourceRefs.nodes, { name }),
     stops: () => silentNodes.add(name),
-    "comes back": () => silentNodes.delete(name) && reportNode(client, name, true),
+    "comes back": () => silentNodes.delete(name) && reportNode(client, time, name, true),
     "reports Ready=False": () => unreadyNodes.add(name),
     "reports Ready=True": () => unreadyNodes.delete(name),
   };
@@ -103,7 +103,7 @@ async function expectPicture(
     changes = camera.changes;
     if (!matches) differedMs = time.monotonicMs();
     if (time.monotonicMs() - differedMs >= stillMs) return undefined;
-    await time.sleep();
+    await time.sleep(pollMs);
   }
   return explain(expected, alike(take(), expected));
 }

@@ -1,6 +1,7 @@
 // The store thread imports this module too. To save its memory, the API thread's code is loaded on first use.
 import type { Platform } from "@triarch/platform";
 import type { KubeFlags } from "./kube-flags/flags.ts";
+import type { ApiServer, ServeApiOptions } from "./server/api-server.ts";
 import type { MasterOptions, RunningMaster } from "./server/master.ts";
 import type { StandaloneOptions } from "./server/standalone.ts";
 
@@ -23,6 +24,11 @@ export async function startMaster(
   signal?: AbortSignal,
 ): Promise<RunningMaster> {
   return (await import("./server/master.ts")).startMaster(platform, options, storeThread, signal);
+}
+
+/** Serves the API from the caller's store, without a store thread. @throws Error if an address is in use */
+export async function serveApi(platform: Platform, options: ServeApiOptions): Promise<ApiServer> {
+  return (await import("./server/api-server.ts")).serveApi(platform, options);
 }
 
 /** Reads a master's configuration file. @throws UsageError | Error naming the file and the key */
