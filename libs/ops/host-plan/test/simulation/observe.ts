@@ -10,9 +10,13 @@ export function fingerprintOf({ desired }: SimulatedMachine, group: ProcessGroup
 }
 
 export function peerOf(world: World, machine: SimulatedMachine): Peer & ServerProgress {
+  return reportOf(machine, world.quorumOf(machine));
+}
+
+function reportOf(machine: SimulatedMachine, quorum: Store | undefined): Peer & ServerProgress {
   const { desired, run } = machine;
   const { name, incarnation, endpoint, servers, settings } = desired;
-  const isApiReady = world.quorumOf(machine) !== undefined && machine.disk.data !== undefined;
+  const isApiReady = quorum !== undefined && machine.disk.data !== undefined;
   return {
     name,
     incarnation,
@@ -57,7 +61,7 @@ function exchange(world: World, machine: SimulatedMachine): readonly SimulatedMa
     machine,
     desired.formerServers.map(({ apiUrl }) => apiUrl),
   );
-  const own = { ...peerOf(world, machine), hasQuorum: false, isServing: false, isApiReady: false };
+  const own = { ...reportOf(machine, undefined), isServing: false };
   for (const other of [...responding, ...former]) {
     if (desired.role === "agent") other.run?.notices.push(desired.incarnation);
     else other.run?.callers.set(own.runId, own);
@@ -88,14 +92,15 @@ export function observe(
   const mayCall = ageMs >= 0 && ageMs < yearMs;
   const responding = mayCall ? exchange(world, machine) : [];
   const callers = [...run.callers.values()];
+  const quorums = new Map([machine, ...responding].map((other) => [other, world.quorumOf(other)]));
   // Any store that responds may be observed, also another incarnation's: the plan has to reject it.
-  const stores = isServer ? [machine, ...responding].flatMap((other) => world.quorumOf(other) ?? []) : [];
+  const stores = isServer ? [...quorums.values()].filter((store) => store !== undefined) : [];
   const store = stores.find(({ id }) => id === expectedStoreId(desired)) ?? stores[0];
-  const { isApiReady } = peerOf(world, machine);
-  const source = [machine, ...responding].find((other) => world.quorumOf(other) && (other === machine || !isServer));
+  const { isApiReady } = reportOf(machine, quorums.get(machine));
+  const source = [machine, ...responding].find((other) => quorums.get(other) && (other === machine || !isServer));
   const home =
     source && compareIncarnations(source.desired.incarnation, desired.incarnation) === 0
-      ? world.quorumOf(source)
+      ? quorums.get(source)
       : undefined;
   const rollout = home?.cluster.status?.storeId === home?.id ? home?.cluster.status : undefined;
   const groupState = (group: ProcessGroup): GroupState => {
@@ -125,7 +130,7 @@ export function observe(
       control: groupState("control"),
       node: groupState("node"),
     },
-    peers: mayCall ? [...responding.map((other) => peerOf(world, other)), ...callers] : undefined,
+    peers: mayCall ? [...responding.map((other) => reportOf(other, quorums.get(other))), ...callers] : undefined,
     notices: run.notices.splice(0),
     quorum: mayCall && store !== undefined ? quorumView(store) : undefined,
     learnerLag: isApiReady ? 0 : undefined,

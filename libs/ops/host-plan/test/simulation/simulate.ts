@@ -1,5 +1,6 @@
 // One seeded run: up to five hosts form a cluster, go through accidents with crashes between any two actions, and must
 // then converge. The real `planHost` and `planRollout` make every decision.
+import { isDeepStrictEqual } from "node:util";
 import { seededRng, type Rng } from "@triarch/base";
 import { accident, addHost, copyOf, operate } from "./accidents.ts";
 import { execute } from "./execute.ts";
@@ -126,7 +127,7 @@ export class Simulation {
 
   #pass(machine: SimulatedMachine): void {
     const { world } = this;
-    let previous = "";
+    let previous: readonly string[] = [];
     for (let step = 0; step < 20 && machine.run !== undefined; step++) {
       const { observed, responding } = observe(world, machine);
       const { actions, state } = planHost(
@@ -135,11 +136,11 @@ export class Simulation {
         world.nowMs + machine.clockOffsetMs,
       );
       machine.run.state = state;
-      if (actions.length === 0 || JSON.stringify(actions) === previous)
-        return this.#requireCurrent(machine, responding);
-      previous = JSON.stringify(actions);
-      for (const action of actions) {
-        this.trace.push(`  ${machine.desired.name}: ${JSON.stringify(action)}`);
+      const texts = actions.map((action) => JSON.stringify(action));
+      if (actions.length === 0 || isDeepStrictEqual(texts, previous)) return this.#requireCurrent(machine, responding);
+      previous = texts;
+      for (const [index, action] of actions.entries()) {
+        this.trace.push(`  ${machine.desired.name}: ${texts[index]}`);
         this.#executeSafely(machine, action, observed);
         if (this.#rng.next() < this.crashChance) machine.run = undefined;
       }

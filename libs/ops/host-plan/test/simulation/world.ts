@@ -69,6 +69,12 @@ export function endpointOf({ name, address, membership }: Omit<DesiredHost, "end
   return { name, apiUrl: url, etcdUrl: url, peerUrl: url, ...ids };
 }
 
+/** Whether the URL that `from` has for the member is that of `to`. */
+function dials(from: SimulatedMachine, member: QuorumMember, to: SimulatedMachine): boolean {
+  const moved = from.desired.servers.find(({ id, moves = 0 }) => id === member.id && moves > 0);
+  return (moved ?? member).peerUrl === urlOf(to.address);
+}
+
 export class World {
   readonly machines: SimulatedMachine[] = [];
   readonly stores = new Map<string, Store>();
@@ -111,30 +117,25 @@ export class World {
     return hasOwnDisk && desired.address.current === address;
   }
 
-  /** The masters that exchange Raft messages with this one, itself included. */
-  connected(machine: SimulatedMachine): readonly SimulatedMachine[] {
-    const store = this.stores.get(machine.run?.master?.storeId ?? "");
-    if (store === undefined || !this.isMasterUp(machine)) return [];
-    const memberOf = ({ run }: SimulatedMachine) => store.members.find(({ id }) => id === run?.master?.memberId);
-    const dials = (from: SimulatedMachine, to: SimulatedMachine) => {
-      const moved = from.desired.servers.find(({ id, moves = 0 }) => id === memberOf(to)?.id && moves > 0);
-      return (moved ?? memberOf(to))?.peerUrl === urlOf(to.address);
-    };
-    const linked = (other: SimulatedMachine) =>
-      this.reaches(machine, other) && dials(machine, other) && dials(other, machine);
-    if (memberOf(machine) === undefined) return [];
-    return this.machines.filter(
-      (other) => this.isMasterUp(other) && memberOf(other) && (other === machine || linked(other)),
-    );
-  }
-
-  /** The store, if this machine's master is connected to a majority of its voters. */
+  /** The store, if this machine's master exchanges Raft messages with a majority of its voters, itself included. */
   quorumOf(machine: SimulatedMachine): Store | undefined {
-    const store = this.stores.get(machine.run?.master?.storeId ?? "");
-    const voters = store?.members.filter(({ isLearner }) => !isLearner) ?? [];
-    const connected = this.connected(machine).filter(({ disk }) => disk.data !== undefined);
-    const present = voters.filter(({ id }) => connected.some(({ run }) => run?.master?.memberId === id));
-    return present.length * 2 > voters.length ? store : undefined;
+    const { storeId = "", memberId } = machine.run?.master ?? {};
+    const store = this.stores.get(storeId);
+    const own = store?.members.find(({ id }) => id === memberId);
+    if (store === undefined || own === undefined || !this.isMasterUp(machine)) return undefined;
+    const isLinked = (other: SimulatedMachine, member: QuorumMember) =>
+      other === machine ||
+      (this.reaches(machine, other) && dials(machine, member, other) && dials(other, own, machine));
+    const isPresent = (voter: QuorumMember) =>
+      this.machines.some(
+        (other) =>
+          other.run?.master?.memberId === voter.id &&
+          other.disk.data !== undefined &&
+          this.isMasterUp(other) &&
+          isLinked(other, voter),
+      );
+    const voters = store.members.filter(({ isLearner }) => !isLearner);
+    return voters.filter(isPresent).length * 2 > voters.length ? store : undefined;
   }
 
   hasQuorum(storeId: string): boolean {
