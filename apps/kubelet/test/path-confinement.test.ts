@@ -1,5 +1,5 @@
 // Every field of the API that becomes part of a path on the node, filled with hostile values.
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
@@ -20,7 +20,9 @@ import { guardFiles } from "./support/guarded-files.ts";
 import { volumeManager } from "./support/volume-node.ts";
 
 const skip = process.platform === "linux" ? false : "needs Linux";
-const scratch = realpathSync(mkdtempSync(join(tmpdir(), "confinement-")));
+/** In memory where possible: a thousand pods are created and removed, and nothing here depends on a disk. */
+const parent = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
+const scratch = realpathSync(mkdtempSync(join(parent, "confinement-")));
 t.teardown(() => removeMountedTree(scratch));
 /** Deeper than any generated path can climb, for the commands that the guard does not see. */
 const directories = new NodeDirectories(systemPlatform, join(scratch, "1/2/3/4/5/6/7/8"));

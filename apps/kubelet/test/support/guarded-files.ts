@@ -54,5 +54,5 @@ export function guardFiles(): FileGuard {
 }
 
 function physical(path: string): string {
-  return existsSync(path) ? realpathSync(path) : join(physical(dirname(path)), basename(path));
+  return existsSync(path) ? realpathSync.native(path) : join(physical(dirname(path)), basename(path));
 }
