@@ -5,6 +5,7 @@ import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { KernelStats } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { CadvisorCollector, collectionCacheMs } from "../src/resources/cadvisor-collector.ts";
 
 const identity = { uid: "1234-abcd", namespace: "shop", name: "web" };
@@ -53,14 +54,15 @@ function collectorOn(root: string, files: Readonly<Record<string, string>>, pods
     mkdirSync(dirname(join(root, name)), { recursive: true });
     writeFileSync(join(root, name), content);
   }
-  const state = { nowMs: 0, lists: 0 };
+  const state = { lists: 0 };
   const processes = async () => {
     state.lists += 1;
     return [container];
   };
-  const clock = { nowMs: () => state.nowMs, monotonicMs: () => state.nowMs };
+  const clock = new FakeClock(0);
   const kernel = new KernelStats(root);
   return {
+    clock,
     state,
     collector: new CadvisorCollector(systemPlatform, { runtime: { processes }, pods: () => pods, clock, kernel }),
   };
@@ -121,12 +123,12 @@ t.test("the host's traffic is not that of a hostNetwork pod", async (t) => {
 });
 
 t.test("scrapes share a collection", async (t) => {
-  const { state, collector } = collectorOn(t.testdir(), unified);
+  const { clock, state, collector } = collectorOn(t.testdir(), unified);
   t.equal(state.lists, 0);
   await Promise.all([collector.text(), collector.text()]);
   await collector.text();
   t.equal(state.lists, 1);
-  state.nowMs += collectionCacheMs;
+  clock.advance(collectionCacheMs);
   await collector.text();
   t.equal(state.lists, 2);
 });

@@ -7,6 +7,7 @@ import type { Pod } from "@triarch/apimachinery";
 import type { KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import type { ConfigSource } from "../src/containers/config-source.ts";
 import { ImagePuller } from "../src/images/image-puller.ts";
 import { CredentialProvider, type ProviderParts } from "../src/images/providers/credential-provider.ts";
@@ -25,12 +26,12 @@ const podOf = (uid: string, serviceAccountName = ""): Pod => ({
 async function start(script: string, fields: object = {}, parts: Partial<ProviderParts> = {}) {
   const plugin = await installPlugin(folder, script, { matchImages: ["*.test"], ...fields });
   const [config] = await loadProviders(systemPlatform, plugin);
-  const time = { nowMs: 0 };
+  const clock = new FakeClock(0);
   const get = async (_: unknown, { name }: { name: string }) => ({
     metadata: { uid: name, annotations: name === "plain" ? {} : { role: "r", private: "p" } },
   });
   const provider = new CredentialProvider(systemPlatform, config!, {
-    clock: { nowMs: () => 0, monotonicMs: () => time.nowMs },
+    clock,
     client: { get } as unknown as KubeClient,
     source: { token: async ({ metadata }, { audience }) => `${metadata?.uid}-for-${audience}` },
     ...parts,
@@ -43,7 +44,7 @@ async function start(script: string, fields: object = {}, parts: Partial<Provide
         : provider.credentialsFor("a.test/x", pull));
     return (await plugin.requests()).length;
   };
-  return { ...plugin, provider, time, runsAfter };
+  return { ...plugin, provider, clock, runsAfter };
 }
 
 t.test("patterns match as Kubernetes documents", async (t) => {
@@ -90,11 +91,11 @@ t.test("responses are cached by their key type, for their duration, and up to a 
   }
   const image = "a.test/x";
   for (const [cacheDuration, lifetimeMs] of [[undefined, 3_600_000] as const, ["1m30s", 90_000] as const]) {
-    const { runsAfter, time } = await start(respond({ auth, cacheDuration }));
+    const { runsAfter, clock } = await start(respond({ auth, cacheDuration }));
     await runsAfter(image);
-    time.nowMs = lifetimeMs - 1;
+    clock.advance(lifetimeMs - 1);
     t.equal(await runsAfter(image), 1);
-    time.nowMs = lifetimeMs;
+    clock.advance(1);
     t.equal(await runsAfter(image), 2);
   }
   const uncached = await start(respond({ auth, cacheDuration: "0s" }));
@@ -156,12 +157,8 @@ t.test("a failure names its cause, quotes nothing, and is not cached", async (t)
 });
 
 t.test("a pod does not wait for a plugin that hangs, which is killed with its children", async (t) => {
-  let expire = (): void => undefined;
-  const after = (_: number, run: () => void) => ((expire = run), { cancel: () => undefined });
-  const platform = {
-    ...systemPlatform,
-    timers: Object.assign(Object.create(systemPlatform.timers) as typeof systemPlatform.timers, { after }),
-  };
+  const timers = new FakeClock();
+  const platform = { ...systemPlatform, timers };
   const plugin = await installPlugin(folder, "sleep 100 & echo $! > pid; wait", { matchImages: ["*.test"] });
   const [config] = await loadProviders(platform, plugin);
   const context = { clock: platform.clock, client: {} as KubeClient, source: {} as ConfigSource };
@@ -178,7 +175,7 @@ t.test("a pod does not wait for a plugin that hangs, which is killed with its ch
   const pid = await until("the plugin runs", async () => Number(await read(join(plugin.binDir, "pid"))) || undefined);
   deletion.abort(new Error("deleted"));
   await t.rejects(pull, /deleted/);
-  expire();
+  timers.runNext();
   await until("its child has exited", async () => ((await read(`/proc/${pid}/cmdline`)) === "" ? true : undefined));
   t.match(events.at(-1), 'credential provider "plugin": it did not finish within 60 s');
 });

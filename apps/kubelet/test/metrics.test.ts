@@ -4,16 +4,16 @@ import type { Pod } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import { Registry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { KubeletMetrics } from "../src/metrics/kubelet-metrics.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "web" };
 const pod: Pod = { metadata: identity, spec: { initContainers: [{ name: "init" }], containers: [{ name: "main" }] } };
 
 function setUp() {
-  const time = { ms: 1_000 };
-  const clock = { nowMs: () => time.ms, monotonicMs: () => time.ms };
+  const clock = new FakeClock(1_000);
   const registry = new Registry();
-  return { time, clock, registry, metrics: new KubeletMetrics(registry, clock) };
+  return { clock, registry, metrics: new KubeletMetrics(registry, clock) };
 }
 
 function record(name: string, state: ContainerRunState): ContainerRecord {
@@ -25,10 +25,10 @@ const exited = (atMs: number, exitCode: number): ContainerRunState => {
 };
 
 t.test("starts and exits are counted once, and not again after a restart of the kubelet", async (t) => {
-  const { time, registry, metrics } = setUp();
+  const { clock, registry, metrics } = setUp();
   const own = metrics.forPod();
   const old = record("init", exited(500, 1));
-  time.ms += 3_000;
+  clock.advance(3_000);
   own.observe(pod, { phase: "Running" }, [old, record("main", { kind: "running", startedAtMs: 2_000 })]);
   for (let i = 0; i < 2; i++) own.observe(pod, { phase: "Running" }, [old, record("main", exited(2_000, 139))]);
   const text = await registry.metrics();

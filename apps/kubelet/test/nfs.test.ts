@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { systemTimers } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { RemoteFiles } from "../src/volumes/remote-files.ts";
 import { until } from "./support/test-node.ts";
 import { claimed, needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
@@ -67,14 +67,8 @@ t.test("mounts that hang do not hold up another pod", needsRoot, async (t) => {
 });
 
 t.test("calls on remote volumes take at most two threads, and tenants' servers one", async (t) => {
-  const timeouts = new Set<() => void>();
-  const files = new RemoteFiles(systemPlatform, {
-    ...systemTimers,
-    after: (_delayMs, fire) => {
-      timeouts.add(fire);
-      return { cancel: () => void timeouts.delete(fire) };
-    },
-  });
+  const clock = new FakeClock();
+  const files = new RemoteFiles(systemPlatform, clock);
   await t.rejects(files.open(join(t.testdir(), "missing"), "tenant"), /is not accessible/);
   const [tenant, administrator] = [await files.open("/", "tenant"), await files.open("/", "administrator")];
   const server = Promise.withResolvers<void>();
@@ -84,7 +78,7 @@ t.test("calls on remote volumes take at most two threads, and tenants' servers o
     return server.promise;
   };
   const [first, rejected] = [tenant(hang), tenant(hang)];
-  for (const fire of timeouts) fire();
+  while (clock.runNext());
   await t.rejects(rejected, /other network volumes of this node do not respond/);
   const [second, third] = [administrator(hang), administrator(hang)];
   t.equal(begun, 2);

@@ -3,6 +3,7 @@ import type { Lease, Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { keepNodeLease } from "../src/node/node-lease.ts";
 
 const logger = createLogger({ component: "test", levels: "error" });
@@ -10,22 +11,21 @@ const common = { logger, nodeName: "n1", leasePeriodMs: 10_000, leaseDurationSec
 
 /** @returns when each attempt started */
 async function attemptTimes(attempts: readonly { takesMs: number; fails?: true }[]): Promise<number[]> {
-  let nowMs = 0;
+  const clock = new FakeClock(0);
   const started: number[] = [];
   const stop = new AbortController();
   const client = {
     get: async () => ({ metadata: { name: "n1" } }),
     update: async (_: unknown, lease: object) => {
-      const { takesMs, fails } = attempts[started.push(nowMs) - 1]!;
-      nowMs += takesMs;
+      const { takesMs, fails } = attempts[started.push(clock.nowMs()) - 1]!;
+      clock.advance(takesMs);
       if (started.length === attempts.length) stop.abort();
       if (fails) throw new Error("no response");
       return lease;
     },
   } as unknown as KubeClient;
-  const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs };
   const options = { ...common, client, clock, nodes: new Map<string, Node>() };
-  await keepNodeLease(systemPlatform, options, stop.signal, async (ms) => void (nowMs += ms));
+  await keepNodeLease(systemPlatform, options, stop.signal, async (ms) => clock.advance(ms));
   return started;
 }
 

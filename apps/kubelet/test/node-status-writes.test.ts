@@ -3,25 +3,25 @@ import t from "tap";
 import type { Node } from "@triarch/apimachinery";
 import { systemPlatform } from "@triarch/platform";
 import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/time";
 import { NodeAgent, type NodeAgentOptions } from "../src/node/node-agent.ts";
 import { machineFacts, nodeLabels } from "../src/node/node-status.ts";
-import { ManualTimers } from "./support/manual-timers.ts";
 
 const statusPeriodMs = 10_000;
 
 t.test("an idle node writes its status 24 times a day, and any change within one period", async (t) => {
-  const timers = new ManualTimers();
+  const clock = new FakeClock();
   const facts = await machineFacts(systemPlatform, import.meta.dirname);
   let node: Node = { metadata: { labels: nodeLabels("n1", facts) }, spec: { podCIDR: "10.244.0.0/24" } };
-  let [writes, stepMs, version] = [0, 0, "1"];
+  let [writes, version] = [0, "1"];
   const patch = async (_ref: unknown, _key: unknown, change: Node): Promise<Node> => {
     writes += 1;
     return (node = { ...node, ...change });
   };
   const agent = new NodeAgent(systemPlatform, {
     client: { get: async () => node, patch },
-    clock: { nowMs: () => timers.nowMs() + stepMs, monotonicMs: () => timers.monotonicMs() },
-    timers,
+    clock,
+    timers: clock,
     logger: createLogger({ component: "test", levels: "error" }),
     runtime: { scheme: "test", version: async () => version },
     nodeName: "n1",
@@ -33,17 +33,17 @@ t.test("an idle node writes its status 24 times a day, and any change within one
   const writesAfter = async (change: () => unknown, durationMs = statusPeriodMs): Promise<number> => {
     writes = 0;
     change();
-    await timers.pass(durationMs);
+    await clock.pass(durationMs);
     return writes;
   };
 
   t.equal(await writesAfter(() => agent.changed()), 1, "the start");
   t.equal(await writesAfter(() => undefined, 24 * 3_600_000), 24, "a day");
-  t.equal(agent.lastHeartbeatMs, timers.monotonicMs(), "the health check stays current");
+  t.equal(agent.lastHeartbeatMs, clock.monotonicMs(), "the health check stays current");
   t.equal(await writesAfter(() => agent.setPressure({ memory: false, disk: true })), 1, "pressure");
   t.equal(await writesAfter(() => (version = "2")), 1, "another runtime");
   const conditions = [{ type: "Ready", status: "Unknown" }];
   t.equal(await writesAfter(() => (node = { ...node, status: { ...node.status, conditions } })), 1, "marked Unknown");
-  t.equal(await writesAfter(() => (stepMs = -60_000)), 1, "a step of the clock");
+  t.equal(await writesAfter(() => clock.stepWallClock(-60_000)), 1, "a step of the clock");
   t.equal(await writesAfter(() => agent.report()), 1, "a required report");
 });

@@ -7,9 +7,9 @@ import t, { type Test } from "tap";
 import type { Container, Probe } from "@triarch/apimachinery";
 import { CommandTimeoutError } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { runHook, runProbe, type CheckResult } from "../src/probes/probe-check.ts";
 import { ProbeManager } from "../src/probes/probe-manager.ts";
-import { ManualTimers } from "./support/manual-timers.ts";
 
 const { signal } = new AbortController();
 const failure = { ok: false, failure: "no" };
@@ -20,7 +20,7 @@ function target(container: Partial<Container> = {}, error = new Error("engine is
 }
 
 function probed(container: Partial<Container>, result: () => CheckResult, { ageMs = 0, reported = false } = {}) {
-  const time = new ManualTimers();
+  const time = new FakeClock();
   const seconds: number[] = [];
   const check = async () => (seconds.push(time.monotonicMs() / 1000), result());
   const manager = new ProbeManager(systemPlatform, {
@@ -47,7 +47,8 @@ t.test("a startup probe gets its whole budget", async (t) => {
   await time.pass(59_000);
   t.equal(outcome().failed, undefined);
   await time.pass(100_000);
-  t.same(seconds, [0, 30, 60], "liveness never ran");
+  // A timer takes at least 1 ms.
+  t.same(seconds, [0.001, 30.001, 60.001], "liveness never ran");
   t.match(outcome(), { failed: /failed startup probe/, graceSeconds: 7 });
 });
 

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import t, { type Test } from "tap";
 import { seededRng, systemClock, type Clock } from "@triarch/base";
 import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { FakeClock } from "@triarch/time";
 import { backoffMs, RetryBudget } from "../src/retry-policy.ts";
 import { fakeMaster, json, skippingClock, until, type FakeMaster } from "./support.ts";
 
@@ -134,11 +135,11 @@ t.test("a patch or delete is repeated only with a precondition", async (t) => {
 });
 
 t.test("the retry budget and the back-off are bounded", async (t) => {
-  let nowMs = 0;
-  const budget = new RetryBudget({ nowMs: () => nowMs, monotonicMs: () => nowMs });
+  const clock = new FakeClock();
+  const budget = new RetryBudget(clock);
   const spendAll = (): number => Array.from({ length: 1_000 }).filter(() => budget.trySpend()).length;
   t.equal(spendAll(), 200);
-  nowMs += 1_000;
+  clock.advance(1_000);
   t.equal(spendAll(), 10);
   budget.succeeded({ wasRetry: true });
   t.equal(spendAll(), 1);

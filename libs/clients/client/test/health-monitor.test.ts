@@ -1,54 +1,46 @@
-import { mock } from "node:test";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import t from "tap";
 import { seededRng } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { HealthMonitor } from "../src/health-monitor.ts";
 
 const stepMs = 50;
 
 /** Two masters whose checks have taken `latencyMs` for a minute. The first then hangs with one safe request in flight. */
 async function hangAfter(latencyMs: number) {
-  mock.timers.enable({ apis: ["setInterval", "setTimeout"] });
-  let nowMs = 0;
+  const clock = new FakeClock();
   let hung = false;
   let probes = 0;
-  const monitor = new HealthMonitor(systemPlatform, ["https://a", "https://b"], {
-    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+  const monitor = new HealthMonitor({ ...systemPlatform, timers: clock }, ["https://a", "https://b"], {
+    clock,
     rng: seededRng(1),
     probe: (url) =>
       new Promise((resolve) => {
         if (url === "https://a") probes += 1;
         if (url === "https://a" && hung) return;
         if (latencyMs === 0) resolve(true);
-        else setTimeout(() => resolve(true), latencyMs);
+        else clock.after(latencyMs, () => resolve(true));
       }),
   });
   const master = monitor.balancer.masters[0]!;
-  const step = async () => {
-    await nextTurn();
-    nowMs += stepMs;
-    mock.timers.tick(stepMs);
-    await nextTurn();
-  };
+  const step = () => clock.pass(stepMs);
   monitor.start();
-  while (nowMs < 60_000) await step();
+  while (clock.monotonicMs() < 60_000) await step();
 
   probes = 0;
-  for (; nowMs < 70_000; await step()) monitor.probeSoon(master);
+  for (; clock.monotonicMs() < 70_000; await step()) monitor.probeSoon(master);
   const probesPerSecond = probes / 10;
 
   hung = true;
   let movedAfterMs: number | undefined;
   monitor.track(
     master,
-    () => (movedAfterMs ??= nowMs - 70_000),
+    () => (movedAfterMs ??= clock.monotonicMs() - 70_000),
     () => "retryable",
   );
-  for (; nowMs < 80_000; await step()) monitor.probeSoon(master);
+  for (; clock.monotonicMs() < 80_000; await step()) monitor.probeSoon(master);
   const result = { probesPerSecond, movedAfterMs: movedAfterMs ?? Infinity };
   monitor.close();
-  mock.timers.reset();
   return result;
 }
 
@@ -65,30 +57,22 @@ t.test("on a saturated cluster, failover adds little load but still happens", as
 });
 
 t.test("a silent master is reported as lost once, and only while another is healthy", async (t) => {
-  mock.timers.enable({ apis: ["setInterval", "setTimeout"] });
-  t.teardown(() => mock.timers.reset());
-  let nowMs = 0;
+  const clock = new FakeClock();
   const hung = new Map<string, (ready: boolean) => void>([["https://b", () => undefined]]);
   const lost: string[] = [];
-  const monitor = new HealthMonitor(systemPlatform, ["https://a", "https://b"], {
-    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+  const monitor = new HealthMonitor({ ...systemPlatform, timers: clock }, ["https://a", "https://b"], {
+    clock,
     rng: seededRng(1),
     probe: (url) => new Promise((resolve) => (hung.has(url) ? hung.set(url, resolve) : resolve(true))),
     onLost: (url) => lost.push(url),
   });
-  const advance = async (ms: number) => {
-    for (const endMs = nowMs + ms; nowMs < endMs; nowMs += stepMs) {
-      mock.timers.tick(stepMs);
-      await nextTurn();
-    }
-  };
   hung.set("https://a", () => undefined);
   monitor.start();
-  await advance(5000);
+  await clock.pass(5000);
   t.same(lost, [], "both are silent");
   hung.get("https://a")?.(true);
   hung.delete("https://a");
-  await advance(20_000);
+  await clock.pass(20_000);
   t.same(lost, ["https://b"]);
   monitor.close();
 });

@@ -1,9 +1,9 @@
-import { mock } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { heartbeatPeriodMs } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
+import { FakeClock } from "@triarch/time";
 import { HealthMonitor } from "../src/health-monitor.ts";
 import type { HeartbeatHandlers } from "../src/heartbeats.ts";
 
@@ -11,8 +11,7 @@ const stepMs = 50;
 
 /** A monitor of two masters, of which the test controls the first. */
 function start(t: Test, { hasHeartbeats = true } = {}) {
-  mock.timers.enable({ apis: ["setInterval", "setTimeout"] });
-  let nowMs = 0;
+  const clock = new FakeClock();
   const master = { probes: 0, subscriptions: 0, isHung: false, isReady: true, unhealthyAtMs: Infinity };
   const streams = new Map<string, HeartbeatHandlers>();
   const end = (url: string) => {
@@ -20,8 +19,8 @@ function start(t: Test, { hasHeartbeats = true } = {}) {
     streams.delete(url);
     handlers?.onEnd();
   };
-  const monitor = new HealthMonitor(systemPlatform, ["a", "b"], {
-    clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
+  const monitor = new HealthMonitor({ ...systemPlatform, timers: clock }, ["a", "b"], {
+    clock,
     rng: seededRng(1),
     probe: (url) => {
       if (url === "b") return Promise.resolve(true);
@@ -35,20 +34,16 @@ function start(t: Test, { hasHeartbeats = true } = {}) {
       return () => end(url);
     },
     onChange: (url, healthy) => {
-      if (url === "a" && !healthy) master.unhealthyAtMs = nowMs;
+      if (url === "a" && !healthy) master.unhealthyAtMs = clock.monotonicMs();
     },
   });
-  const close = () => {
-    monitor.close();
-    mock.timers.reset();
-  };
+  const close = () => monitor.close();
   t.teardown(close);
   monitor.start();
   const runUntil = async (untilMs: number) => {
-    while (nowMs < untilMs) {
-      nowMs += stepMs;
-      mock.timers.tick(stepMs);
-      for (const [url, handlers] of nowMs % heartbeatPeriodMs === 0 ? streams : []) {
+    while (clock.monotonicMs() < untilMs) {
+      clock.advance(stepMs);
+      for (const [url, handlers] of clock.monotonicMs() % heartbeatPeriodMs === 0 ? streams : []) {
         if (url === "b" || !master.isHung) handlers.onHeartbeat();
       }
       await nextTurn();

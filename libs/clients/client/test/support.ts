@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { systemClock, type Clock } from "@triarch/base";
+import { FakeClock } from "@triarch/time";
 
 /** A master made of one plain HTTP server whose behaviour the test sets. */
 export interface FakeMaster {
@@ -61,13 +62,11 @@ export function json(
 
 /** The system's clock, which a test can move forward to reach a deadline at a chosen step. */
 export function skippingClock(): Clock & { skip(durationMs: number): void } {
-  let skippedMs = 0;
+  const skipped = new FakeClock(0);
   return {
-    nowMs: () => systemClock.nowMs() + skippedMs,
-    monotonicMs: () => systemClock.monotonicMs() + skippedMs,
-    skip(durationMs) {
-      skippedMs += durationMs;
-    },
+    nowMs: () => systemClock.nowMs() + skipped.nowMs(),
+    monotonicMs: () => systemClock.monotonicMs() + skipped.monotonicMs(),
+    skip: (durationMs) => skipped.advance(durationMs),
   };
 }
 

@@ -1,6 +1,7 @@
 // The guards' bonds against the controller's proof, with lost and late messages, and links that come and go.
 import t from "tap";
 import { seededRng } from "@triarch/base";
+import { EventQueue } from "@triarch/time";
 import {
   Bond,
   guardTiming,
@@ -33,12 +34,11 @@ function simulate(seed: number, { accidents, skipsWitnesses }: Options) {
   }));
   const stored = new Map<string, GuardRecord & { readonly atMs: number }>();
   const hearings = new Map<GuardRecord, Map<string, GuardRecord>>();
-  const later: { atMs: number; run: () => void }[] = [];
+  const later = new EventQueue();
   const result = { fenced: 0, lapses: 0, released: 0, violation: undefined as string | undefined };
   let [nowMs, runs] = [0, 0];
   let roster: Roster | undefined;
-  const delayed = (run: () => void) =>
-    later.push({ atMs: nowMs + (accidents === "any" && rng.next() < 0.03 ? rng.int(30_000) : 0), run });
+  const delayed = (run: () => void) => later.add(accidents === "any" && rng.next() < 0.03 ? rng.int(30_000) : 0, run);
 
   function renew(guard: (typeof guards)[number]): void {
     const [before, sentAtMs] = [stored.get(guard.name), nowMs];
@@ -117,13 +117,14 @@ function simulate(seed: number, { accidents, skipsWitnesses }: Options) {
   }
 
   for (; nowMs < 600_000; nowMs += stepMs) {
+    later.nowMs = nowMs;
     const victim = guards[rng.int(guards.length)]!;
     if (accidents === "outages" && rng.next() < 0.02) for (const guard of guards) guard.hasApi = nowMs % 1_000 === 0;
     if (accidents === "any" && rng.next() < 0.02) Object.assign(victim, { hasApi: false, side: rng.int(3) });
     if (accidents === "any" && rng.next() < 0.01)
       for (const guard of guards) Object.assign(guard, { hasApi: true, side: 0 });
     guards.forEach(stepGuard);
-    for (const event of later.splice(0)) void (event.atMs <= nowMs ? event.run() : later.push(event));
+    while (later.runNext(nowMs));
     stepController();
   }
   return result;

@@ -5,7 +5,7 @@ import t, { type Test } from "tap";
 import { WebSocket } from "ws";
 import { FakeClock } from "@triarch/time";
 import type { CommandRequest, CommandStreams, TerminalSize } from "../src/index.ts";
-import { HandTimers, startTestKubelet } from "./support/test-kubelet.ts";
+import { startTestKubelet } from "./support/test-kubelet.ts";
 
 const all = "/exec/default/p/c?command=x&input=1&output=1&error=1";
 
@@ -166,22 +166,20 @@ t.test("invalid requests are rejected before the upgrade, in plain HTTP", async 
 });
 
 t.test("an idle session is closed, and pings do not count as activity", async (t) => {
-  const timers = new HandTimers();
   const clock = new FakeClock();
-  const at = await startTestKubelet(t, { run: talk }, { timers, clock, idleTimeoutMs: 60_000 });
+  const at = await startTestKubelet(t, { run: talk }, { timers: clock, clock, idleTimeoutMs: 60_000 });
   const { socket, send, texts, closed } = await open(t, at, all, "v5.channel.k8s.io");
-  while (timers.running === 0) await once(socket, "message");
-  clock.advance(50_000);
+  while (clock.pendingTimers === 0) await once(socket, "message");
+  clock.stall(50_000);
   send(0, "x");
   while (texts.get(1) !== "x") await once(socket, "message");
-  clock.advance(50_000);
   const pinged = once(socket, "ping");
-  timers.fire();
+  clock.stall(50_000);
+  clock.runNext();
   await pinged;
   clock.advance(10_000);
-  timers.fire();
   t.equal(await closed, 1006);
-  t.equal(timers.running, 0, "its timer is gone too");
+  t.equal(clock.pendingTimers, 0, "its timer is gone too");
 });
 
 t.test("ports without SPDY: two channels per port, the port first", async (t) => {

@@ -1,14 +1,15 @@
 import t from "tap";
+import { FakeClock } from "@triarch/time";
 import { LeasedFaults } from "../src/faults/leased-faults.ts";
 
 t.test("a remote fault is validated, and healed when its lease expires", async (t) => {
-  const timers = new Set<() => void>();
+  const timers = new FakeClock();
   let active = 0;
   const faults = new LeasedFaults({
     describe: async () => ({}),
     inject: async () => ({ atMs: ++active, heal: async () => void active-- }),
     log: () => undefined,
-    timers: { after: (_, expire) => timers.add(expire) && { cancel: () => void timers.delete(expire) } },
+    timers,
   });
   const inject = (fault: unknown) =>
     faults.handle({ action: "inject", process: "apiserver", fault }) as Promise<{ id: string }>;
@@ -17,11 +18,11 @@ t.test("a remote fault is validated, and healed when its lease expires", async (
   }
   const { id } = await inject({ kind: "hang" });
   await faults.handle({ action: "renew", id });
-  t.strictSame([active, timers.size], [1, 1]);
-  for (const expire of timers) expire();
+  t.strictSame([active, timers.pendingTimers], [1, 1]);
+  timers.runNext();
   t.equal(active, 0);
   await t.rejects(faults.handle({ action: "heal", id }), /not renewed in time/);
   await inject({ kind: "hang" });
   await faults.close();
-  t.strictSame([active, timers.size], [0, 0]);
+  t.strictSame([active, timers.pendingTimers], [0, 0]);
 });

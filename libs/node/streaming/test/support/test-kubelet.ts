@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Test } from "tap";
-import { systemTimers, type Timer, type Timers } from "@triarch/base";
+import { systemTimers } from "@triarch/base";
 import { silentLogger } from "@triarch/telemetry";
 import {
   type CommandRequest,
@@ -50,30 +50,4 @@ export async function startTestKubelet(
     server.close();
   });
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
-
-/** Timers that fire when told to. */
-export class HandTimers implements Timers {
-  readonly #every = new Set<() => void>();
-
-  after(delayMs: number, run: () => void): Timer {
-    return systemTimers.after(delayMs, run);
-  }
-
-  nextTurn(): Promise<void> {
-    return systemTimers.nextTurn();
-  }
-
-  every(_intervalMs: number, run: () => void): Timer {
-    this.#every.add(run);
-    return { cancel: () => void this.#every.delete(run) };
-  }
-
-  get running(): number {
-    return this.#every.size;
-  }
-
-  fire(): void {
-    for (const run of [...this.#every]) run();
-  }
 }
