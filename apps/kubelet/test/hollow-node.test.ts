@@ -104,9 +104,16 @@ t.test("many pods", async (t) => {
       }),
     ),
   );
-  const pods = await Promise.all(names.map((name) => podWhere(client, name, "is ready", isReady)));
+  const listed = async () =>
+    (await client.list<Pod>(resourceRefs.pods, { namespace: "default" })).items.filter(({ metadata }) =>
+      names.includes(metadata?.name ?? ""),
+    );
+  const pods = await until("all are ready", async () => {
+    const ready = (await listed()).filter(isReady);
+    return ready.length === names.length ? ready : undefined;
+  });
   t.equal(new Set(pods.map((pod) => pod.status?.podIP)).size, names.length, "each has an address of its own");
   await Promise.all(names.map((name) => client.delete(resourceRefs.pods, { namespace: "default", name })));
-  for (const name of names) await podGone(client, name);
+  await until("all are gone", async () => (await listed()).length === 0 || undefined);
   t.equal(await node.stopKubelet(), 0, "it stops cleanly");
 });

@@ -5,10 +5,13 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import type { EndpointSlice, Node, Pod, Service, ServiceSpec } from "@triarch/apimachinery";
-import { standaloneMaster, startApiServer } from "@triarch/apiserver";
 import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { memoryStore } from "@triarch/etcd-server";
+import { serveApi, standaloneMaster } from "@triarch/kube-apiserver";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
+import { Registry, silentLogger } from "@triarch/telemetry";
 import { attachProgram, createHost, createRouter, proxyProgram, startIn } from "./lab.ts";
 
 export const hostIps = { n1: "10.1.1.11", n2: "10.1.1.12", n3: "10.1.2.13", master: "10.1.1.20", outside: "10.1.1.99" };
@@ -29,7 +32,12 @@ export async function startLabApi(folder: string): Promise<{ client: KubeClient;
     serviceCidr: "10.96.0.0/16,fd00:96::/108",
     logLevels: "silent",
   };
-  const api = await startApiServer(await standaloneMaster(options));
+  const api = await serveApi(systemPlatform, {
+    ...(await standaloneMaster(options)),
+    store: memoryStore({ clock: systemClock }),
+    logger: silentLogger,
+    metrics: new Registry(),
+  });
   const relay = createServer((socket) =>
     pipeline(socket, connect(7000, "127.0.0.1"), socket, () => socket.destroy()),
   ).listen(7001);

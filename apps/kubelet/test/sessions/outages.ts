@@ -53,7 +53,7 @@ spec:
   t.equal(await pods.logged("web", "hidden"), "hidden hidden\n");
   await runningId("static-node-1");
 
-  node.startApiServer();
+  await node.startApiServer();
   await pods.where("web", (pod) => isReady(pod) && mainStatus(pod)?.restartCount === 1);
   const mirror = await pods.where("static-node-1", isReady);
   t.equal(await pods.logged("static-node-1", "static"), "static\n");

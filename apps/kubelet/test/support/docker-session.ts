@@ -99,7 +99,7 @@ async function session(node: TestNode): Promise<void> {
     return id === killed ? undefined : id;
   });
   check("while the API is away containers are restarted", next !== "");
-  node.startApiServer();
+  await node.startApiServer();
   const told = await podWhere(
     client,
     "web",

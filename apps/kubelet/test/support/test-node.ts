@@ -1,4 +1,4 @@
-// A real API server (stand-alone) and a real kubelet as processes, for one test. What is started here is ended here.
+// A real kubelet as a process and a real API server, for one test. What is started here is ended here.
 import { spawn, type ChildProcess } from "node:child_process";
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,7 +12,6 @@ import { removeMountedTree } from "@triarch/machine";
 import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki";
 import { freePort } from "@triarch/test-ports";
 
-const apiServerProgram = fileURLToPath(new URL("../../../apiserver/src/main.ts", import.meta.url));
 const kubeletProgram = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 const host = "127.0.0.1";
 
@@ -36,8 +35,8 @@ export interface TestNode {
   startKubelet(args?: readonly string[], env?: Readonly<Record<string, string>>): Promise<void>;
   /** @returns the exit code */
   stopKubelet(signal?: NodeJS.Signals): Promise<number | null>;
-  stopApiServer(): Promise<number | null>;
-  startApiServer(): void;
+  stopApiServer(): Promise<void>;
+  startApiServer(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -87,11 +86,9 @@ export async function startTestNode(
     clientKeyPem: pair.keyPem,
     insecureSkipTlsVerify: false,
   });
-  const startApi = (): ChildProcess =>
-    start(apiServerProgram, [
-      ...["--standalone", "--port", String(apiPort), "--data-dir", file("api"), "--log-level", "error"],
-    ]);
-  let apiServer = startApi();
+  // Loaded here, because many tests use this module without a node.
+  const { prepareApiServer } = await import("./api-server.ts");
+  const apiServer = await prepareApiServer(file("api"), apiPort);
   const kubeconfig = renderKubeconfig({ cluster: "test", user: name }, `https://${host}:${apiPort}`, access(identity));
   await writeFile(file("kubeconfig"), kubeconfig);
   const client = createKubeClient({
@@ -162,23 +159,18 @@ export async function startTestNode(
       });
     },
     stopKubelet: (signal) => stop(kubelet, signal),
-    stopApiServer: () => stop(apiServer),
-    startApiServer() {
-      apiServer = startApi();
-    },
+    stopApiServer: () => apiServer.stop(),
+    startApiServer: () => apiServer.start(),
     async close() {
       await stop(kubelet);
-      await stop(apiServer);
       await client.close();
+      await apiServer.stop();
       for (const child of children) child.kill("SIGKILL");
       await removeMountedTree(folder);
     },
   };
   try {
-    await until("the API server responds", async () => {
-      const response = await client.raw({ method: "GET", path: "/readyz" }).catch(() => undefined);
-      return response?.statusCode === 200 ? true : undefined;
-    });
+    await apiServer.start();
     await node.startKubelet();
   } catch (error) {
     await node.close();
