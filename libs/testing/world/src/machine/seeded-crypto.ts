@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { promisify } from "node:util";
 import { p256 } from "@noble/curves/nist.js";
 import { assert, assertDefined, seededRng } from "@triarch/base";
+import { cachingCreatePrivateKey, cachingX509Certificate } from "./parsed-pems.ts";
 import { seededRandom } from "./random.ts";
 
 type Data = ArrayBuffer | ArrayBufferView;
@@ -33,6 +34,8 @@ export function seedCrypto(seed: number): Disposable {
   const signOther = subtle.sign.bind(subtle);
 
   restore.defer(syncBuiltinESMExports);
+  replace(crypto, "X509Certificate", cachingX509Certificate);
+  replace(crypto, "createPrivateKey", cachingCreatePrivateKey);
   replace(crypto, "randomBytes", bytes);
   replace(crypto.webcrypto, "getRandomValues", (target: ArrayBufferView) => {
     bytesOf(target).set(bytes(target.byteLength));

@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomBytes, sign, verify, X509Certificate } from "node:crypto";
+import { createPrivateKey, generateKeyPairSync, randomBytes, sign, verify, X509Certificate } from "node:crypto";
 import t from "tap";
 import { createCa } from "@triarch/pki";
 import { seedCrypto } from "../../src/machine/seeded-crypto.ts";
@@ -34,6 +34,17 @@ t.test("OpenSSL accepts the signatures", async (t) => {
   const certificate = new X509Certificate(certificatePem);
   t.ok(certificate.verify(certificate.publicKey));
   t.ok(verify("sha256", Buffer.from("text"), certificate.publicKey, signature));
+});
+
+t.test("a certificate or a key is parsed once, and a malformed one is rejected", async (t) => {
+  const [first, second] = [await drawSeeded(1), await drawSeeded(2)];
+  using _seeded = seedCrypto(3);
+  const certificate = new X509Certificate(first.certificatePem);
+  t.equal(new X509Certificate(first.certificatePem), certificate);
+  t.equal(createPrivateKey(first.keyPem), createPrivateKey(first.keyPem));
+  t.ok(certificate.checkPrivateKey(createPrivateKey(first.keyPem)));
+  t.notOk(certificate.checkPrivateKey(createPrivateKey(second.keyPem)));
+  t.throws(() => new X509Certificate("text"));
 });
 
 t.test("afterwards everything is random again", async (t) => {

@@ -11,12 +11,15 @@ import { releaseParserAfterEnd, type WithParser } from "./native-state.ts";
 
 type HttpSocket = BaseSocket & WithParser & { readonly _httpMessage?: http.ServerResponse | null };
 
+/** By socket. A response class for each server would give Node's HTTP code ever new shapes, which V8 cannot optimize. */
+const clocks = new WeakMap<object, Host["wallMs"]>();
+
 export function createHttpServer(
   host: Host,
   options: http.ServerOptions,
   onRequest: http.RequestListener,
 ): http.Server {
-  const server = http.createServer({ ServerResponse: datedResponse(host), ...options }, onRequest);
+  const server = http.createServer({ ServerResponse: DatedResponse, ...options }, onRequest);
   const closeIdle = trackHttp1Connections(host, server, "connection");
   return attachServer(host, server, { ...options, allowHalfOpen: true }, closeIdle);
 }
@@ -26,7 +29,7 @@ export function createHttpsServer(
   options: https.ServerOptions,
   onRequest: http.RequestListener,
 ): https.Server {
-  const server = https.createServer({ ServerResponse: datedResponse(host), ...withoutCredentials(options) }, onRequest);
+  const server = https.createServer({ ServerResponse: DatedResponse, ...withoutCredentials(options) }, onRequest);
   acceptTls(host, server, { ALPNProtocols: ["http/1.1"], ...options });
   return attachServer(host, server, options, trackHttp1Connections(host, server, "secureConnection"));
 }
@@ -42,6 +45,7 @@ export function trackHttp1Connections(
   server.on(event, (socket: HttpSocket) => {
     if (!socket.parser) return;
     sockets.add(socket);
+    clocks.set(socket, host.wallMs);
     socket.once("close", () => sockets.delete(socket));
     releaseParserAfterEnd(host.task, socket);
   });
@@ -61,15 +65,14 @@ function isIdle({ bytesRead, parser, _httpMessage: response }: HttpSocket): bool
 }
 
 /** Node takes the Date header from the real clock. */
-export function datedResponse({ wallMs }: Host): typeof http.ServerResponse {
-  return class<Request extends http.IncomingMessage> extends http.ServerResponse<Request> {
-    declare _header: string;
+export class DatedResponse<Request extends http.IncomingMessage> extends http.ServerResponse<Request> {
+  declare _header: string;
 
-    override writeHead(...args: [statusCode: number, ...rest: unknown[]]): this {
-      super.writeHead(...(args as [number]));
-      if (this.hasHeader("date")) return this;
-      this._header = this._header.replace(/\r\nDate: [^\r]*/, `\r\nDate: ${new Date(wallMs()).toUTCString()}`);
-      return this;
-    }
-  };
+  override writeHead(...args: [statusCode: number, ...rest: unknown[]]): this {
+    super.writeHead(...(args as [number]));
+    const wallMs = clocks.get(this.req.socket);
+    if (wallMs === undefined || this.hasHeader("date")) return this;
+    this._header = this._header.replace(/\r\nDate: [^\r]*/, `\r\nDate: ${new Date(wallMs()).toUTCString()}`);
+    return this;
+  }
 }

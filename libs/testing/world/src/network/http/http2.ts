@@ -11,7 +11,7 @@ import { connectTcp } from "../tcp/socket.ts";
 import { connectTls, type TlsConnectOptions } from "../tls/client.ts";
 import { acceptTls, withoutCredentials } from "../tls/server.ts";
 import { TlsSocket } from "../tls/socket.ts";
-import { datedResponse, trackHttp1Connections } from "./http1-server.ts";
+import { DatedResponse, trackHttp1Connections } from "./http1-server.ts";
 import { wrapForHttp2 } from "./http2-socket.ts";
 import { releaseAfterEnd } from "./native-state.ts";
 
@@ -43,7 +43,7 @@ export function createHttp2Server(host: Host, options: http2.ServerOptions): htt
 }
 
 export function createSecureHttp2Server(host: Host, options: http2.SecureServerOptions): http2.Http2SecureServer {
-  const http1Options = { ServerResponse: datedResponse(host), ...options.http1Options };
+  const http1Options = { ServerResponse: DatedResponse, ...options.http1Options };
   const server = http2.createSecureServer({ ...withoutCredentials(options), ...withoutResetLimit, http1Options });
   acceptTls(host, server, { ...options, ALPNProtocols: options.allowHTTP1 === true ? ["h2", "http/1.1"] : ["h2"] });
   // Without a listener, Node closes such a connection on a real timer.
