@@ -75,7 +75,7 @@ export class HealthMonitor {
   constructor(platform: Platform, urls: readonly string[], options: HealthMonitorOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#probeIntervalMs = options.probeIntervalMs ?? probeIntervalMsDefault;
+    this.#probeIntervalMs = options.probeIntervalMs ?? probeIntervalMsDefault * platform.tickScale;
     this.balancer = new Balancer(urls, options);
   }
 

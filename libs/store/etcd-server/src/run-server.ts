@@ -51,7 +51,7 @@ export function runServer(
     space,
     clientUrls: options.clientUrls ?? [],
     sweepIntervalMs: options.sweepIntervalMs ?? sweepIntervalMs,
-    leaseExtensionMs: electionTimeoutMs(options.timing),
+    leaseExtensionMs: electionTimeoutMs(platform, options.timing),
     autoCompaction: options.autoCompaction ?? autoCompactionDefault,
     compactionProgress,
   });
@@ -120,6 +120,6 @@ export function runServer(
 }
 
 /** Raft's defaults: 10 ticks of 50 ms. */
-function electionTimeoutMs(timing: Partial<RaftTiming> | undefined): number {
-  return (timing?.electionTicks ?? 10) * (timing?.tickMs ?? 50);
+function electionTimeoutMs({ tickScale }: Platform, timing: Partial<RaftTiming> | undefined): number {
+  return (timing?.electionTicks ?? 10) * (timing?.tickMs ?? 50 * tickScale);
 }

@@ -15,6 +15,11 @@ export interface Platform {
   readonly version: string;
   readonly clock: Clock;
   readonly timers: PlatformTimers;
+  /**
+   * Multiplies the periods of the heartbeats and probes that run several times a second, and the limits that follow from
+   * them. It is 1 on a real machine. A simulation raises it, because it pays for each of them and its seconds are free.
+   */
+  readonly tickScale: number;
   readonly random: Random;
   readonly files: Files;
   readonly descriptors: Descriptors;
@@ -40,6 +45,7 @@ export const systemPlatform: Platform = {
   version,
   clock: systemClock,
   timers: systemPlatformTimers,
+  tickScale: 1,
   random: systemRandom,
   files: systemFiles,
   descriptors: systemDescriptors,

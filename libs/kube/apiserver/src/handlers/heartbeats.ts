@@ -17,6 +17,7 @@ export class HeartbeatStreams {
   readonly #checks: readonly HealthCheck[];
   readonly #timers: Timers;
   readonly #clock: Pick<Clock, "nowMs">;
+  readonly #periodMs: number;
   readonly #sinks = new Set<StreamSink>();
   #timer: Timer | undefined;
 
@@ -29,6 +30,7 @@ export class HeartbeatStreams {
     this.#checks = checks;
     this.#timers = timers;
     this.#clock = clock;
+    this.#periodMs = heartbeatPeriodMs * platform.tickScale;
   }
 
   /** Undefined when this master is not ready, or has too many subscribers. */
@@ -50,8 +52,8 @@ export class HeartbeatStreams {
   }
 
   #schedule(): void {
-    const sinceMultipleMs = ((this.#clock.nowMs() + earlyMaxMs) % heartbeatPeriodMs) - earlyMaxMs;
-    this.#timer = this.#timers.after(heartbeatPeriodMs - sinceMultipleMs, () => this.#sendHeartbeats());
+    const sinceMultipleMs = ((this.#clock.nowMs() + earlyMaxMs) % this.#periodMs) - earlyMaxMs;
+    this.#timer = this.#timers.after(this.#periodMs - sinceMultipleMs, () => this.#sendHeartbeats());
   }
 
   #sendHeartbeats(): void {

@@ -27,14 +27,15 @@ export function quorumCheck(
   store: Pick<StoreClient, "readBarrier">,
   { contactAgeMs = () => Infinity, timers = platform.timers }: QuorumCheckOptions = {},
 ): HealthCheck & { close(): void } {
+  const periodMs = tickMs * platform.tickScale;
   /** The age of the first read since the last successful one; undefined if there is none. */
   let pendingTicks: number | undefined;
   let ticksSinceRead = confirmationTicks;
   let ticksSinceCheck = idleTicks;
   let reading = false;
   const needsRead = (): boolean =>
-    ticksSinceCheck <= idleTicks && (ticksSinceRead >= confirmationTicks || contactAgeMs() >= tickMs);
-  const timer = timers.every(tickMs, () => {
+    ticksSinceCheck <= idleTicks && (ticksSinceRead >= confirmationTicks || contactAgeMs() >= periodMs);
+  const timer = timers.every(periodMs, () => {
     ticksSinceCheck += 1;
     ticksSinceRead += 1;
     if (pendingTicks !== undefined) pendingTicks += 1;
@@ -54,7 +55,7 @@ export function quorumCheck(
   const isOverdue = (): boolean => {
     if (pendingTicks === undefined || pendingTicks === 0) return false;
     const ageMs = contactAgeMs();
-    return pendingTicks >= readTicksMax || (Number.isFinite(ageMs) && ageMs >= contactAgeMaxMs);
+    return pendingTicks >= readTicksMax || (Number.isFinite(ageMs) && ageMs >= contactAgeMaxMs * platform.tickScale);
   };
   return {
     name: "etcd",

@@ -3,7 +3,7 @@
 import { checkServerIdentity } from "node:tls";
 import { readTls, type HostPaths } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
-import { Poller, pollTicks, tickMs, type IdentityCheck } from "./polling.ts";
+import { Poller, pollTicks, tickMsOn, type IdentityCheck } from "./polling.ts";
 
 /**
  * For how long a holder keeps the address, by the last result. A move resets every connection, so an election or a busy
@@ -13,12 +13,14 @@ const patienceMs = { ready: 5_000, unready: 2_500, unreachable: 500 } as const;
 const freshMsMax = 1_000;
 
 export class ApiWatch {
+  readonly #platform: Platform;
   readonly #poller: Poller;
   #ticks = 0;
   #lastResult: keyof typeof patienceMs = "unreachable";
   #sinceReadyMs = Infinity;
 
   constructor(platform: Platform, address: string, own: { readonly apiUrl: string; readonly paths: HostPaths }) {
+    this.#platform = platform;
     const isForAddress: IdentityCheck = (_host, peer) => checkServerIdentity(address, peer);
     this.#poller = new Poller(platform, `${own.apiUrl}/readyz`, isForAddress, async () => {
       const {
@@ -32,16 +34,16 @@ export class ApiWatch {
 
   /** Enough to claim the address. */
   get isReady(): boolean {
-    return this.#lastResult === "ready" && this.#sinceReadyMs < freshMsMax;
+    return this.#lastResult === "ready" && this.#sinceReadyMs < freshMsMax * this.#platform.tickScale;
   }
 
   /** Enough to keep it. */
   get wasReadyRecently(): boolean {
-    return this.#sinceReadyMs < patienceMs[this.#lastResult];
+    return this.#sinceReadyMs < patienceMs[this.#lastResult] * this.#platform.tickScale;
   }
 
   tick(): void {
-    this.#sinceReadyMs += tickMs;
+    this.#sinceReadyMs += tickMsOn(this.#platform);
     if (this.#ticks++ % pollTicks !== 0) return;
     this.#poller.poll((response) => {
       if (response === undefined) this.#lastResult = "unreachable";

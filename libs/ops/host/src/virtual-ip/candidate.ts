@@ -5,7 +5,7 @@ import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
 import { failureOf, type Failure } from "./failure.ts";
 import { findLink, type Link } from "./link.ts";
-import { tickMs } from "./polling.ts";
+import { tickMsOn } from "./polling.ts";
 import { Watches, type CurrentHost } from "./watches.ts";
 
 /** After a longer pause of this process, what it has heard from the other servers is out of date. */
@@ -62,7 +62,7 @@ export class Candidate {
     this.#withdrawal = "withdrawn";
     const deadlineMs = this.#nowMs() + handOverMsMax;
     while (hasSuccessor && this.#role.kind === "holding" && this.#nowMs() < deadlineMs)
-      await this.#platform.timers.sleep(tickMs / 2);
+      await this.#platform.timers.sleep(tickMsOn(this.#platform) / 2);
   }
 
   resume(): void {
@@ -81,6 +81,7 @@ export class Candidate {
   async #run(): Promise<void> {
     const { timers } = this.#platform;
     const { signal } = this.#closed;
+    const tickMs = tickMsOn(this.#platform);
     await removeLeftOverFilter(this.#platform, this.address);
     let tickedAtMs = this.#nowMs();
     const wasPaused = (): boolean => this.#nowMs() - tickedAtMs > pauseMsMax;

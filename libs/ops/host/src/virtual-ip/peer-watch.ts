@@ -5,7 +5,7 @@ import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/ho
 import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import { Poller, pollTicks, tickMs, type IdentityCheck, type PollResponse } from "./polling.ts";
+import { Poller, pollTicks, tickMsOn, type IdentityCheck, type PollResponse } from "./polling.ts";
 
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
 const unreachableMsMax = 700;
@@ -21,6 +21,7 @@ export class PeerWatch {
   readonly #address: string;
   readonly #url: string;
   readonly #poller: Poller;
+  readonly #unreachableMsMax: number;
   #report: VirtualIpReport | undefined;
   #ticks = 0;
   #silentMs = 0;
@@ -29,6 +30,7 @@ export class PeerWatch {
   constructor(platform: Platform, address: string, peer: { readonly apiUrl: string; readonly caFile: string }) {
     this.#platform = platform;
     this.#address = address;
+    this.#unreachableMsMax = unreachableMsMax * platform.tickScale;
     this.#url = supervisorUrl(peer.apiUrl);
     this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, isServer, async () => ({
       ca: await platform.files.readFile(peer.caFile, "utf8"),
@@ -36,11 +38,12 @@ export class PeerWatch {
   }
 
   get report(): VirtualIpPeer["report"] {
-    if (this.#unreachableMs >= unreachableMsMax || this.#silentMs >= silentMsMax) return "gone";
+    if (this.#unreachableMs >= this.#unreachableMsMax || this.#silentMs >= silentMsMax) return "gone";
     return this.#report ?? "unknown";
   }
 
   tick(): void {
+    const tickMs = tickMsOn(this.#platform);
     this.#silentMs += tickMs;
     this.#unreachableMs += tickMs;
     if (this.#ticks++ % pollTicks !== 0) return;

@@ -5,11 +5,15 @@ import { text } from "node:stream/consumers";
 import type { Platform } from "@triarch/platform";
 
 /** Time is counted in ticks, so that a pause of this process is not blamed on another one. */
-export const tickMs = 100;
+const realTickMs = 100;
 /** Each server, and this one's API server, is polled this often. */
 export const pollTicks = 2;
 const requestTimeoutMs = 5_000;
-const requestsPerTlsRead = 1_000 / (pollTicks * tickMs);
+const requestsPerTlsRead = 1_000 / (pollTicks * realTickMs);
+
+export function tickMsOn({ tickScale }: Platform): number {
+  return realTickMs * tickScale;
+}
 
 export interface PollResponse {
   readonly statusCode: number;

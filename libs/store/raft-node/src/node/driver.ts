@@ -82,7 +82,8 @@ export class Driver implements RaftNode {
     this.#log = log;
     this.#history = history;
     const limits = { ...defaultLimits, ...options.limits };
-    const timing = (this.#timing = { ...defaultTiming, ...options.timing });
+    const tickMs = defaultTiming.tickMs * platform.tickScale;
+    const timing = (this.#timing = { ...defaultTiming, tickMs, ...options.timing });
     const clock = (this.#clock = options.clock ?? platform.clock);
     const timers = (this.#timers = options.timers ?? platform.timers);
     this.#holdLogAfterSnapshotMs = limits.holdLogAfterSnapshotMs;

@@ -30,6 +30,8 @@ export class Computer {
   readonly programs: Map<string, Program>;
   /** For processes that start from now on. */
   clockOffsetMs = 0;
+  /** For threads that start from now on. */
+  tickScale = 1;
   readonly #processes = new Map<number, SimulatedProcess>();
   #nextPid = firstPid;
   #bootCount = 0;

@@ -37,6 +37,7 @@ export function threadPlatform(owner: SimulatedProcess, thread: ThreadState): Pl
     version: owner.version,
     clock: { nowMs, monotonicMs: () => events.nowMs },
     timers: platformTimers(task),
+    tickScale: computer.tickScale,
     random: seededRandom(rng),
     ...diskPorts(computer.fileSystem, task, owner.descriptors, computer.home),
     network: networkPort(computer.stack, task, nowMs, (path) => {
