@@ -49,7 +49,8 @@ function plan(): Plan {
   const jobs = Array.from({ length: wholeNumber("seeds", seeds, 100_000) }, (_, index): Job => {
     const seed = first + index;
     const scenario = saved ?? generateScenario(seed, roundCount);
-    const topology = { ...scenario.topology, failover: scenario.topology.failover || values.failover };
+    const failover = scenario.topology.failover || values.failover;
+    const topology = { ...scenario.topology, failover, pace: real ? "real" : scenario.topology.pace };
     return { name: `${saved ? "replay" : "seed"}-${seed}`, seed, scenario: { ...scenario, topology } };
   });
   const mode = print ? "print" : "simulated";
@@ -84,8 +85,8 @@ async function simulate({ jobs, shrinks, measuresCoverage }: Plan, signal: Abort
     shrinkAttempts: shrinks ? shrinkAttemptsMax : 0,
     coverage: measuresCoverage ? coverageFolder : undefined,
   };
-  const total = { passed: 0, failed: 0, steps: 0, simulatedSeconds: 0, realSeconds: 0 };
-  for await (const { name, seed, folder, failure, steps, simulatedSeconds, realSeconds } of runSimulated(
+  const total = { passed: 0, failed: 0, steps: 0, simulatedSeconds: 0, cpuSeconds: 0 };
+  for await (const { name, seed, folder, failure, steps, simulatedSeconds, cpuSeconds } of runSimulated(
     jobs,
     options,
     signal,
@@ -93,18 +94,19 @@ async function simulate({ jobs, shrinks, measuresCoverage }: Plan, signal: Abort
     total[failure === undefined ? "passed" : "failed"]++;
     total.steps += steps;
     total.simulatedSeconds += simulatedSeconds;
-    total.realSeconds += realSeconds;
+    total.cpuSeconds += cpuSeconds;
     console.log(
-      `${name} ${failure ?? "passed"}: ${steps} steps, ${simulatedSeconds.toFixed(0)} s in ${realSeconds.toFixed(0)} s`,
+      `${name} ${failure ?? "passed"}: ${steps} steps, ${simulatedSeconds.toFixed(0)} s in ${cpuSeconds.toFixed(0)} CPU s`,
     );
     if (failure === undefined) continue;
     const file = join(folder, shrinks ? "shrunk.scenario" : "steps.scenario");
     console.log(`${readFileSync(file, "utf8")}npm run scenario -- --seed ${seed} --replay ${file}\n`);
   }
   if (measuresCoverage) console.log(await coverageReport());
-  const { passed, failed, steps, simulatedSeconds, realSeconds } = total;
-  const time = `${(simulatedSeconds / 3600).toFixed(2)} simulated hours at ${(simulatedSeconds / realSeconds).toFixed(1)} s per second`;
-  console.log(`${passed} passed, ${failed} failed; ${steps} steps, ${time}`);
+  const { passed, failed, steps, simulatedSeconds, cpuSeconds } = total;
+  const time = `${(simulatedSeconds / 3600).toFixed(2)} simulated hours`;
+  const speed = `${((60 * steps) / cpuSeconds).toFixed(1)} steps per CPU minute`;
+  console.log(`${passed} passed, ${failed} failed; ${steps} steps, ${time}, ${speed}`);
   if (passed < jobs.length) process.exitCode = 1;
 }
 

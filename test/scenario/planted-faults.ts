@@ -252,7 +252,7 @@ export const shellFaults: readonly PlantedFault[] = [
       },
     ],
     rounds: 1,
-    scenario: /workers=true .*failover=true\n(?!.*(restore|recover|rebuild|remove) ).*partition host=\w+ seconds=45/,
+    scenario: /workers=true .*failover=true .*\n(?!.*(restore|recover|rebuild|remove) ).*partition host=\w+ seconds=45/,
     finding: /promise 12 .*while it ran/,
   },
 ];

@@ -38,7 +38,8 @@ export interface Result {
   readonly failure?: string | undefined;
   readonly steps: number;
   readonly simulatedSeconds: number;
-  readonly realSeconds: number;
+  /** Without the shrinking. A process's first job also pays for loading the sources. */
+  readonly cpuSeconds: number;
 }
 
 const top = resolve(import.meta.dirname, "../..");
@@ -47,6 +48,18 @@ const installation = resolve(fileURLToPath(import.meta.resolve("undici")), "../.
 const compileCache = join(top, "node_modules/.cache/simulation");
 /** It is also the simulated machines' home, so it is the same in every checkout. */
 const workingDirectory = "/home";
+
+/**
+ * The time is spread over thousands of functions, so TurboFan costs more than it saves. Major collections would find little
+ * garbage while the programs load, and would discard the code that the next start of a program needs.
+ */
+const v8Flags = [
+  "--max-opt=2",
+  "--max-semi-space-size=64",
+  "--initial-old-space-size=512",
+  "--single-threaded-gc",
+  "--no-flush-bytecode",
+];
 
 /** A finished world leaves 50 to 150 MB behind, so each process runs only a few. */
 const jobsPerProcess = 16;
@@ -79,7 +92,7 @@ async function* runInOneProcess(
     "--disable-warning=ExperimentalWarning",
     // Seeded signatures read keys that are not extractable.
     "--disable-warning=DEP0204",
-    "--max-semi-space-size=64",
+    ...v8Flags,
     "--permission",
     ...[top, installation, jobsFile, results].map((path) => `--allow-fs-read=${path}`),
     ...[results, compileCache].map((path) => `--allow-fs-write=${path}`),

@@ -13,6 +13,8 @@ import { SimulatedMachine } from "./simulated-machine.ts";
 
 const providersDir = "/opt/providers";
 const credentialsFile = "/opt/credentials";
+/** An election then takes 2 to 3 s, so the shortest accident still causes one. */
+const tickScales = { real: 1, slow: 4 };
 
 // This loads age's libraries. They draw random bytes as they load, which would shift only the first world's keys.
 await generateAgeKey();
@@ -70,10 +72,11 @@ export class SimulatedWorld {
       portsServing: (address, credentials, ports) => portsServing(address, credentials, ports, platform),
       serveProvider: (respond) =>
         platform.network.createHttpServer({}, providerListener(respond)).listen(providerPort, gateway),
-      addMachine: async (name, version) => {
+      addMachine: async (name, version, pace) => {
         const { value: address } = unused.next();
         assert(address !== undefined, "the subnet has an unused address");
         const computer = this.#addComputer(name, address);
+        computer.tickScale = tickScales[pace];
         computer.fileSystem.writeText(
           credentialsFile,
           "[default]\naws_access_key_id = id\naws_secret_access_key = secret\n",

@@ -8,12 +8,12 @@ import { runSimulated } from "./run-simulated.ts";
 const timeout = 540_000;
 const repeated = {
   seed: 28,
-  text: `cluster standby=false workers=false backups=bucket failover=false
+  text: `cluster standby=false workers=false backups=bucket failover=false pace=slow
 wrong-clock host=holder seconds=5 offset=7200 after=5 & list after=5`,
 };
 const other = {
   seed: 7,
-  text: `cluster standby=false workers=true backups=disk failover=true
+  text: `cluster standby=false workers=true backups=disk failover=true pace=slow
 lost-machine host=agent by=power-cut & schedule to=disk keep=24 encrypted=true every=1h interrupt=1 & config-file after=2`,
 };
 

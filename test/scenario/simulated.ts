@@ -42,11 +42,15 @@ function save(folder: string, files: Iterable<readonly [string, string]>): void 
   }
 }
 
-async function runJob({ name, seed, scenario }: Job): Promise<Result> {
+function usedCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+async function runJob({ name, seed, scenario }: Job, startCpuSeconds: number): Promise<Result> {
   const folder = join(results, name);
-  const startMs = performance.now();
   const { world, trace, error } = await simulate(seed, scenario, printsTrace);
-  const realSeconds = (performance.now() - startMs) / 1000;
+  const cpuSeconds = usedCpuSeconds() - startCpuSeconds;
   rmSync(folder, { recursive: true, force: true });
   save(folder, Object.entries({ "steps.scenario": formatScenario(scenario), "trace.txt": `${trace.join("\n")}\n` }));
   if (error !== undefined || printsTrace)
@@ -69,8 +73,11 @@ async function runJob({ name, seed, scenario }: Job): Promise<Result> {
     failure: trace.find((line) => line.startsWith("FAILED: ")),
     steps: trace.filter((line) => line.includes("  begin: ")).length,
     simulatedSeconds: world.simulation.events.nowMs / 1000,
-    realSeconds,
+    cpuSeconds,
   };
 }
 
-for (const job of jobs) writeSync(process.stdout.fd, `${JSON.stringify(await runJob(job))}\n`);
+for (const [index, job] of jobs.entries()) {
+  const result = await runJob(job, index === 0 ? 0 : usedCpuSeconds());
+  writeSync(process.stdout.fd, `${JSON.stringify(result)}\n`);
+}

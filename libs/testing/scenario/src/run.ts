@@ -11,6 +11,7 @@ import { setUp } from "./site/set-up.ts";
 import { Site } from "./site/site.ts";
 import type { Status } from "./site/status.ts";
 import { bringBack } from "./steps/membership.ts";
+import { together } from "./together.ts";
 import { demand } from "./violation.ts";
 import { checkDrill } from "./workload/drill.ts";
 import { checkQueue } from "./workload/queue.ts";
@@ -18,7 +19,7 @@ import { checkShop } from "./workload/shop.ts";
 import { checkStorefront } from "./workload/storefront.ts";
 import { Watcher } from "./workload/watcher.ts";
 import { Writer } from "./workload/writer.ts";
-import type { World } from "./world.ts";
+import type { Port, World } from "./world.ts";
 
 /**
  * The caller destroys the world afterwards; after a failure, steps may still be running in it.
@@ -36,23 +37,24 @@ export async function runScenario(
   const watcher = new Watcher(site);
   const backups = new BackupChecker(site);
   const writers = new WriterChecker(site, cloud);
+  const ports: readonly Port[] = topology.workers ? [...serverPorts, "kubelet"] : serverPorts;
 
   const check = async (status: Status): Promise<void> => {
     writer.checkReads();
     const names = await checkWrites(site);
-    await watcher.check(names);
-    await checkServers(site);
-    await checkAddresses(site);
-    await checkSettings(site);
-    await checkShop(site);
-    await checkStorefront(site);
-    if (site.topology.failover) await checkQueue(site);
-    await checkPool(site, cloud);
-    await checkDrill(site);
-    for (const server of site.servers)
-      await checkRevocations(site, server, topology.workers ? [...serverPorts, "kubelet"] : serverPorts);
-    await checkRevocations(site, site.agent, ["kubelet"]);
-    await backups.check(status);
+    const running = together([
+      checkServers(site),
+      checkAddresses(site),
+      checkSettings(site),
+      checkShop(site),
+      checkStorefront(site),
+      ...(topology.failover ? [checkQueue(site)] : []),
+      checkPool(site, cloud),
+      checkDrill(site),
+      ...site.servers.map((server) => checkRevocations(site, server, ports)),
+      checkRevocations(site, site.agent, ["kubelet"]),
+    ]);
+    await together([watcher.check(names), running.then(() => backups.check(status))]);
     await checkRetiredKeys(site);
     demand(
       cloud.foreignCalls.length === 0,
@@ -69,7 +71,7 @@ export async function runScenario(
     await writer.stop();
     await (topology.version === "released" ? checkPool(site, cloud) : check(status));
     for (const [index, steps] of rounds.entries()) {
-      const before = await converge(site);
+      const before = await converge(site, 0);
       site.say(`=== round ${index + 1} of ${rounds.length}`);
       await check(await writers.during(steps, () => runRound({ site, cloud, writer }, steps, before)));
     }

@@ -10,7 +10,10 @@ export const layoutChoices = {
   backups: ["default", "disk", "bucket"],
 } as const;
 /** These have a random sequence of their own, so a new one changes no seed's steps. */
-export const settingChoices = { failover: [false, true, true, true] } as const;
+export const settingChoices = {
+  failover: [false, true, true, true],
+  pace: ["real", "slow", "slow", "slow", "slow", "slow", "slow", "slow"],
+} as const;
 export const topologyChoices = { ...layoutChoices, ...settingChoices };
 export type Topology = Chosen<typeof topologyChoices>;
 

@@ -2,8 +2,6 @@ import { messageOf } from "@triarch/base";
 import { Violation, type PromiseName } from "./violation.ts";
 import type { World } from "./world.ts";
 
-const pollSeconds = 1;
-
 /** Waiting, on the world's clock. */
 export class Time {
   readonly #world: Pick<World, "clock" | "timers">;
@@ -24,7 +22,7 @@ export class Time {
   }
 
   /** Repeats `attempt` while it throws. @throws its last error, or a Violation at once */
-  async until<T>(seconds: number, attempt: () => Promise<T>): Promise<T> {
+  async until<T>(seconds: number, attempt: () => Promise<T>, pollSeconds = 1): Promise<T> {
     const deadline = this.seconds + seconds;
     for (;;) {
       const isLast = this.seconds >= deadline;

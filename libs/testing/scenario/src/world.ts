@@ -13,7 +13,7 @@ export interface World {
   readonly providersDir: string;
   readonly bucket: Bucket;
   /** The machine has a new address, and empty disks at `data` and `backup`. */
-  addMachine(name: string, version: Version): Promise<Machine>;
+  addMachine(name: string, version: Version, pace: Pace): Promise<Machine>;
   serveProvider(respond: (call: ProviderCall) => Promise<string>): void;
   /** From a client that no accident affects. The server is not verified. @throws Error if there is no response */
   request(request: Request): Promise<Response>;
@@ -23,6 +23,9 @@ export interface World {
 
 /** The last release, this checkout, and this checkout under the following version number. */
 export type Version = "released" | "current" | "next";
+
+/** Of the programs' heartbeats and probes. Only a simulated machine can slow them. */
+export type Pace = "real" | "slow";
 
 export type Undo = () => Promise<void>;
 

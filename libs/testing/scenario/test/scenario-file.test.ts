@@ -11,6 +11,11 @@ t.test("a seed gives the same scenario, also from its file and with more rounds"
   }
 });
 
+t.test("most seeds have the slow pace, and some the real one", async (t) => {
+  const share = scenarios.filter(({ topology }) => topology.pace === "real").length / scenarios.length;
+  t.ok(share > 0.1 && share < 0.2, `${share} of them have the real one`);
+});
+
 t.test("any two kinds of steps overlap in some seed, unless they conflict", async (t) => {
   const rounds = scenarios.flatMap(({ rounds }) => rounds);
   const met = new Set(
@@ -29,7 +34,7 @@ t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
   const scenario = parseScenarioFile("# why\r\ncluster\tstandby=true \r\n\r\nkill seconds=45&revoke # both\r\n");
   t.equal(
     formatScenario(scenario),
-    "cluster version=current standby=true workers=false backups=default failover=false\n" +
+    "cluster version=current standby=true workers=false backups=default failover=false pace=real\n" +
       "kill host=leader seconds=45 after=0 & revoke used=false after=0 interrupt=0\n",
   );
 });

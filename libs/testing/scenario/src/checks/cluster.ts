@@ -1,6 +1,8 @@
 // What the healthy cluster is compared with: the writes, members, settings and machines of the model.
 import { poolPath, type Cloud } from "../site/cloud.ts";
+import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
+import { together } from "../together.ts";
 import { demand, expect } from "../violation.ts";
 import { readWrites } from "../workload/writer.ts";
 
@@ -27,8 +29,8 @@ export async function checkWrites({ servers, time, model }: Site): Promise<Reado
 export async function checkServers({ servers, time, model }: Site): Promise<void> {
   const namesOf = (hosts: readonly { readonly name: string }[]): string =>
     [...new Set(hosts.map(({ name }) => name))].sort().join(", ");
-  for (const server of servers) {
-    await time.within(settleSeconds, "one cluster", async () => {
+  const check = (server: Host): Promise<void> =>
+    time.within(settleSeconds, "one cluster", async () => {
       const { clusterId, members: voters, hosts } = await server.status();
       const members = [...voters, ...hosts.filter(({ standby }) => standby === true)];
       demand(clusterId === model.clusterId, "one cluster", `${server.name} is in cluster ${clusterId}`);
@@ -37,7 +39,7 @@ export async function checkServers({ servers, time, model }: Site): Promise<void
         `${server.name} has the members ${namesOf(members)}, not ${namesOf(servers)}`,
       );
     });
-  }
+  await together(servers.map(check));
 }
 
 export function checkAddresses({ servers, time, world }: Site): Promise<void> {

@@ -16,7 +16,8 @@ export function latestOf(site: Site, claim: Claim): Source {
 
 /** Restores backups on a new machine, which can reach all that the original has, and lends it to `use`. */
 export async function withCopy(site: Site, fetch: Source, use: (copy: Host) => Promise<void>): Promise<void> {
-  const copy = await site.newHost("copy", "server");
+  // It lives for seconds, and at the slow pace would have fewer ticks in which to claim the virtual IP.
+  const copy = await site.newHost("copy", "server", "real");
   try {
     const source = await fetch(copy);
     const identity = [`--name=${copy.name}`, `--advertise-address=${copy.machine.address}`];

@@ -9,6 +9,7 @@ const apiPort = 6443;
 export const patienceSeconds = 180;
 const commandSecondsMax = 420;
 const stopSecondsMax = 90;
+const outputPollSeconds = 0.2;
 const requestTimeoutMs = 5_000;
 
 export interface Surroundings {
@@ -65,7 +66,11 @@ export class Host {
   async start(...flags: string[]): Promise<void> {
     this.launch(...flags);
     const failure = (): string => `${this.name} is not ready: ${lastLines(this.output)}`;
-    await this.#around.time.until(patienceSeconds, async () => expect(this.isReady || !this.isRunning, failure()));
+    await this.#around.time.until(
+      patienceSeconds,
+      async () => expect(this.isReady || !this.isRunning, failure()),
+      outputPollSeconds,
+    );
     expect(this.isReady, failure());
   }
 

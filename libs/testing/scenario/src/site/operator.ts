@@ -13,10 +13,14 @@ const pauseSeconds = 2;
 /** It records the past, and is shown for a day. */
 const lastingProblem = "backupGap";
 
-/** @returns the status of the healthy cluster */
-export function converge(site: Site): Promise<Status> {
+/**
+ * @param firstPauseSeconds lets the effects of the last step show in `status`
+ * @returns the status of the healthy cluster
+ */
+export function converge(site: Site, firstPauseSeconds = pauseSeconds): Promise<Status> {
+  let attempts = 0;
   return site.time.within(convergenceSeconds, "no dead end", async () => {
-    await site.time.sleep(pauseSeconds);
+    await site.time.sleep(attempts++ === 0 ? firstPauseSeconds : pauseSeconds);
     for (const host of site.hosts) await revive(site, host);
     for (const { name, isReady, output } of site.hosts) expect(isReady, `${name} is not ready: ${lastLines(output)}`);
     const status = await site.server.status();

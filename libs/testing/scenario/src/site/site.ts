@@ -107,8 +107,8 @@ export class Site implements Surroundings {
   }
 
   /** It is not among `hosts` yet. */
-  async newHost(prefix: string, role: Host["role"]): Promise<Host> {
-    return new Host(await this.world.addMachine(this.newName(prefix), this.model.version), role, this);
+  async newHost(prefix: string, role: Host["role"], pace = this.topology.pace): Promise<Host> {
+    return new Host(await this.world.addMachine(this.newName(prefix), this.model.version, pace), role, this);
   }
 
   /** Joins a new machine. */

@@ -4,7 +4,7 @@ import type { Site } from "../site/site.ts";
 import { demand } from "../violation.ts";
 import { ledgerPath } from "./write-log.ts";
 
-const pauseSeconds = 0.3;
+const pauseSeconds = { real: 0.3, slow: 0.6 };
 const resources = ["configmaps", "secrets"];
 const labels = { written: "yes" };
 export const selector = "labelSelector=written";
@@ -57,13 +57,13 @@ export class Writer {
   }
 
   async #run(): Promise<void> {
-    const { time } = this.#site;
+    const { time, topology } = this.#site;
     let lastSeconds = time.seconds;
     for (let turn = 0; this.#isWanted; turn++) {
       const isAcknowledged = await this.#write(turn);
       this.longestPauseSeconds = Math.max(this.longestPauseSeconds, time.seconds - lastSeconds);
       if (isAcknowledged) lastSeconds = time.seconds;
-      await time.sleep(pauseSeconds);
+      await time.sleep(pauseSeconds[topology.pace]);
     }
   }
 
