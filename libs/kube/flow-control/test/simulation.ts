@@ -10,6 +10,7 @@ import {
   type Ticket,
   type Work,
 } from "@triarch/flow-control";
+import { EventQueue } from "@triarch/time";
 
 export interface Sender {
   readonly user: string;
@@ -27,11 +28,6 @@ export interface Outcome {
   /** The seat-milliseconds received. */
   seatMs: number;
   longestWaitMs: number;
-}
-
-interface Event {
-  readonly atMs: number;
-  run(): void;
 }
 
 export const exempt: PriorityLevelConfig = {
@@ -76,8 +72,7 @@ export class Simulation {
   readonly #senders = new Map<Ticket, Sender>();
   readonly #outcomes = new Map<string, Outcome>();
   readonly #waitLimitMs: number;
-  #events: Event[] = [];
-  #nowMs = 0;
+  readonly #events = new EventQueue();
 
   constructor(options: {
     readonly seatsTotal: number;
@@ -90,16 +85,16 @@ export class Simulation {
     this.controller = new FlowController({ seatsTotal, waitingMax, waitingBytesMax: 2 ** 40, hashSeed: 0 });
     this.#waitLimitMs = waitLimitMs;
     this.configure(options.schemas, options.levels);
-    this.#at(adjustPeriodMs, () => this.#adjust());
+    this.#events.add(adjustPeriodMs, () => this.#adjust());
   }
 
   get nowMs(): number {
-    return this.#nowMs;
+    return this.#events.nowMs;
   }
 
   configure(schemas: readonly FlowSchemaConfig[], levels: readonly PriorityLevelConfig[]): void {
     const all = [...mandatorySchemas, ...schemas];
-    this.#startAll(this.controller.configure(all, [exempt, catchAll, ...levels], this.#nowMs));
+    this.#startAll(this.controller.configure(all, [exempt, catchAll, ...levels], this.nowMs));
   }
 
   outcome(user: string): Outcome {
@@ -109,27 +104,20 @@ export class Simulation {
   }
 
   send(sender: Sender): void {
-    this.#at(sender.startMs ?? 0, () => {
+    this.#events.add(sender.startMs ?? 0, () => {
       for (let i = 0; i < sender.atOnce; i++) this.#arrive(sender);
     });
   }
 
   run(forMs: number): void {
-    const endMs = this.#nowMs + forMs;
-    for (;;) {
-      const next = this.#events[0];
-      if (next === undefined || next.atMs > endMs) break;
-      this.#events.shift();
-      this.#nowMs = next.atMs;
-      next.run();
-      this.#check();
-    }
-    this.#nowMs = endMs;
+    const endMs = this.nowMs + forMs;
+    while (this.#events.runNext(endMs)) this.#check();
+    this.#events.nowMs = endMs;
   }
 
   #adjust(): void {
-    this.#startAll(this.controller.adjust(this.#nowMs));
-    this.#at(adjustPeriodMs, () => this.#adjust());
+    this.#startAll(this.controller.adjust(this.nowMs));
+    this.#events.add(adjustPeriodMs, () => this.#adjust());
   }
 
   #arrive(sender: Sender): void {
@@ -137,18 +125,18 @@ export class Simulation {
     const flowSchema = this.controller.classify(user, listPods);
     const started: Ticket[] = [];
     const arrival = { user, request: listPods, work: sender.work ?? oneSeat, bytes: 0 };
-    const ticket = this.controller.arrive(flowSchema, arrival, this.#nowMs, started);
+    const ticket = this.controller.arrive(flowSchema, arrival, this.nowMs, started);
     this.#senders.set(ticket, sender);
     this.#startAll(started);
     if (ticket.state === "refused") {
       this.#onRejected(ticket);
     } else if (ticket.state === "executing") this.#execute(ticket);
-    else if (this.#waitLimitMs < Infinity) this.#at(this.#waitLimitMs, () => this.#timeOut(ticket));
+    else if (this.#waitLimitMs < Infinity) this.#events.add(this.#waitLimitMs, () => this.#timeOut(ticket));
   }
 
   #timeOut(ticket: Ticket): void {
     if (ticket.state !== "waiting") return;
-    this.#startAll(this.controller.withdraw(ticket, "time-out", this.#nowMs));
+    this.#startAll(this.controller.withdraw(ticket, "time-out", this.nowMs));
     this.#onRejected(ticket);
   }
 
@@ -156,7 +144,7 @@ export class Simulation {
     const sender = this.#senders.get(ticket) as Sender;
     this.#senders.delete(ticket);
     this.outcome(sender.user).refused += 1;
-    this.#at(50, () => this.#arrive(sender));
+    this.#events.add(50, () => this.#arrive(sender));
   }
 
   #startAll(tickets: readonly Ticket[]): void {
@@ -166,25 +154,18 @@ export class Simulation {
   #execute(ticket: Ticket): void {
     const sender = this.#senders.get(ticket) as Sender;
     const outcome = this.outcome(sender.user);
-    outcome.longestWaitMs = Math.max(outcome.longestWaitMs, this.#nowMs - ticket.arrivedMs);
+    outcome.longestWaitMs = Math.max(outcome.longestWaitMs, this.nowMs - ticket.arrivedMs);
     const serviceMs = typeof sender.serviceMs === "number" ? sender.serviceMs : sender.serviceMs();
-    this.#at(serviceMs, () => {
+    this.#events.add(serviceMs, () => {
       outcome.executed += 1;
       outcome.seatMs += serviceMs * ticket.width;
       this.#senders.delete(ticket);
-      this.#startAll(this.controller.finish(ticket, this.#nowMs));
+      this.#startAll(this.controller.finish(ticket, this.nowMs));
       if (ticket.state === "lingering") {
-        this.#at(ticket.work.lingerMs, () => this.#startAll(this.controller.release(ticket, this.#nowMs)));
+        this.#events.add(ticket.work.lingerMs, () => this.#startAll(this.controller.release(ticket, this.nowMs)));
       }
       this.#arrive(sender);
     });
-  }
-
-  /** Events run in time order, and ties in the order in which they were scheduled. */
-  #at(inMs: number, run: () => void): void {
-    const event = { atMs: this.#nowMs + inMs, run };
-    const before = this.#events.findLastIndex(({ atMs }) => atMs <= event.atMs);
-    this.#events.splice(before + 1, 0, event);
   }
 
   /** The invariants of queue-set.ts. */
@@ -197,7 +178,7 @@ export class Simulation {
         newestMs = Math.max(newestMs, startedMs);
       }
       assert.ok(inUse <= queues.seatsInUse, `${name}: seats of what executes are in use`);
-      if (config.kind === "limited" && newestMs === this.#nowMs && queues.executing.size > 1) {
+      if (config.kind === "limited" && newestMs === this.nowMs && queues.executing.size > 1) {
         assert.ok(inUse <= seatsMax, `${name}: ${inUse} of ${seatsMax} seats`);
       }
       for (const { waiting, executing } of queues.queues()) {
