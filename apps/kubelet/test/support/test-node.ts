@@ -14,6 +14,7 @@ import { freePort } from "@triarch/test-ports";
 
 const kubeletProgram = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 const host = "127.0.0.1";
+const [pollMsMin, pollMsMax] = [25, 250];
 
 /** Set in a session that has its own containerd. */
 export const criEndpoint = process.env["KUBELET_TEST_CRI"];
@@ -179,17 +180,17 @@ export async function startTestNode(
   return node;
 }
 
-/** Polls until there is a result. Throws after `limitMs`. */
+/** Polls until there is a result, less often as the wait grows. Throws after `limitMs`. */
 export async function until<T>(
   what: string,
   probe: () => Promise<T | undefined> | T | undefined,
   limitMs = 60_000,
 ): Promise<T> {
-  const deadline = performance.now() + limitMs;
-  while (performance.now() < deadline) {
+  const startMs = performance.now();
+  while (performance.now() - startMs < limitMs) {
     const response = await probe();
     if (response !== undefined) return response;
-    await delay(50);
+    await delay(Math.min(pollMsMin + (performance.now() - startMs) / 10, pollMsMax));
   }
   throw new Error(`not within ${limitMs / 1000} s: ${what}`);
 }
