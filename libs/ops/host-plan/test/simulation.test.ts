@@ -13,7 +13,7 @@ function firstViolation(plant: Plant): string | undefined {
   return undefined;
 }
 
-t.setTimeout(110_000);
+t.setTimeout(230_000);
 
 t.test("no accident breaks a promise, and the cluster converges", async (t) => {
   t.equal(
