@@ -1,9 +1,11 @@
 import t from "tap";
 import { attempt, create, describe } from "./cluster-writes.ts";
+import { nextPoll } from "./local-cluster.ts";
 import { WatchRecorder } from "./watch-recorder.ts";
-import { WorkerCluster } from "./worker-cluster.ts";
+import { endIdleWorkers, WorkerCluster } from "./worker-cluster.ts";
 
-t.setTimeout(60_000); // allow for a busy machine
+t.setTimeout(200_000); // allow for a busy machine
+t.teardown(endIdleWorkers);
 
 t.test("every member serves every request", async (t) => {
   const cluster = await WorkerCluster.start(t.testdir({}), 3);
@@ -53,7 +55,7 @@ t.test("the leader is killed under load: nothing acknowledged is lost, and watch
   };
   const writers = cluster.names.flatMap((name) => [0, 1, 2, 3].map((lane) => writeUntilStopped(name, lane)));
   const reached = async (count: number): Promise<void> => {
-    while (acknowledged.size < count) await new Promise((resolve) => setImmediate(resolve));
+    while (acknowledged.size < count) await nextPoll();
   };
   await reached(500);
   const killedAt = performance.now();

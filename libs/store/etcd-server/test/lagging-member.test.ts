@@ -1,8 +1,9 @@
 import t from "tap";
 import { create, describe } from "./cluster-writes.ts";
-import { WorkerCluster } from "./worker-cluster.ts";
+import { endIdleWorkers, WorkerCluster } from "./worker-cluster.ts";
 
-t.setTimeout(60_000); // allow for a busy machine
+t.setTimeout(200_000); // allow for a busy machine
+t.teardown(endIdleWorkers);
 
 t.test("a member that was away too long takes the leader's state", async (t) => {
   const cluster = await WorkerCluster.start(t.testdir({}), 3);

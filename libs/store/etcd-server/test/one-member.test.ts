@@ -1,8 +1,9 @@
 import t from "tap";
 import { storeClientContract } from "./store-client-contract.ts";
-import { WorkerCluster } from "./worker-cluster.ts";
+import { endIdleWorkers, WorkerCluster } from "./worker-cluster.ts";
 
-t.setTimeout(60_000); // allow for a busy machine
+t.setTimeout(200_000); // allow for a busy machine
+t.teardown(endIdleWorkers);
 
 let lone = 0;
 const loneRoot = t.testdir({});

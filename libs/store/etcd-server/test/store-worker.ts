@@ -1,30 +1,32 @@
-import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+// The store thread of a member, as a master runs it. It is killed, or else stopped by a message and given another member.
+import { once } from "node:events";
+import { parentPort, type MessagePort } from "node:worker_threads";
 import { assertDefined } from "@triarch/base";
 import { createLogger } from "@triarch/telemetry";
 import { serveStore, startStore, type StoreOptions } from "../src/index.ts";
 
-/** The store thread of one member, as a master runs it. It is stopped by a message, or killed. */
-export interface StoreWorkerData {
+export interface StartOrder {
   readonly options: Omit<StoreOptions, "logger" | "onFatal">;
   readonly port: MessagePort;
   readonly logLevel: string;
 }
 
-const { options, port, logLevel } = workerData as StoreWorkerData;
 const parent = assertDefined(parentPort, "this runs in a worker");
-const running = await startStore({
-  ...options,
-  logger: createLogger({ component: options.name, levels: logLevel }),
-  onFatal: (error) => {
-    throw error;
-  },
-});
-const served = serveStore(port, running.server);
-parent.once("message", () => {
-  void running.close().then(() => {
-    served.close();
-    parent.postMessage("closed");
-    parent.unref();
+for (;;) {
+  const [order] = (await once(parent, "message")) as [StartOrder | "exit"];
+  if (order === "exit") break;
+  const { options, port, logLevel } = order;
+  const running = await startStore({
+    ...options,
+    logger: createLogger({ component: options.name, levels: logLevel }),
+    onFatal: (error) => {
+      throw error;
+    },
   });
-});
-parent.postMessage("started");
+  const served = serveStore(port, running.server);
+  parent.postMessage("started");
+  await once(parent, "message");
+  await running.close();
+  served.close();
+  parent.postMessage("closed");
+}

@@ -1,11 +1,24 @@
+import { once } from "node:events";
 import { MessageChannel, Worker } from "node:worker_threads";
 import { freePorts } from "@triarch/test-ports";
 import { connectStore, type InitialMember, type StoreClient, type StoreStatus } from "../src/index.ts";
-import type { StoreWorkerData } from "./store-worker.ts";
+import { nextPoll } from "./local-cluster.ts";
+import type { StartOrder } from "./store-worker.ts";
 
 interface RunningMember {
   readonly worker: Worker;
   readonly store: StoreClient;
+}
+
+/** Threads whose member has stopped. A new thread needs a second of CPU time to load the sources. */
+const idleWorkers: Worker[] = [];
+
+/** A file's teardown. It never resolves if a stopped member has left a timer or a socket in its thread. */
+export async function endIdleWorkers(): Promise<void> {
+  for (const worker of idleWorkers.splice(0)) {
+    worker.postMessage("exit");
+    await once(worker, "exit");
+  }
 }
 
 /**
@@ -43,22 +56,22 @@ export class WorkerCluster {
   async startMember(name: string): Promise<StoreClient> {
     const url = new URL(this.#members.find((member) => member.name === name)?.peerUrls[0] ?? "");
     const { port1, port2 } = new MessageChannel();
-    const workerData: StoreWorkerData = {
+    const order: StartOrder = {
       options: {
         name,
         dataDir: `${this.#dataDir}/${name}`,
         clusterToken: "test",
         initialMembers: this.#members,
         listenPeer: { host: "127.0.0.1", port: Number(url.port) },
+        // A single member cannot lose an election, so it need not wait long for one.
+        ...(this.#members.length === 1 && { timing: { tickMs: 10 } }),
       },
       port: port1,
       logLevel: process.env["STORE_LOG"] ?? "silent",
     };
-    const worker = new Worker(new URL("store-worker.ts", import.meta.url), { workerData, transferList: [port1] });
-    await new Promise((resolve, reject) => {
-      worker.once("message", resolve);
-      worker.once("error", reject);
-    });
+    const worker = idleWorkers.pop() ?? new Worker(new URL("store-worker.ts", import.meta.url));
+    worker.postMessage(order, [port1]);
+    await once(worker, "message");
     const store = connectStore(port2);
     this.#running.set(name, { worker, store });
     return store;
@@ -71,6 +84,7 @@ export class WorkerCluster {
         const status = await this.status(name);
         if (status?.role === "leader") return name;
       }
+      await nextPoll();
     }
   }
 
@@ -90,12 +104,10 @@ export class WorkerCluster {
 
   async stop(name: string): Promise<void> {
     const { worker, store } = this.#take(name);
-    const closed = new Promise((resolve) => worker.once("message", resolve));
-    const ended = new Promise((resolve) => worker.once("exit", resolve));
     worker.postMessage("close");
-    await closed;
+    await once(worker, "message");
     await store.close();
-    await ended;
+    idleWorkers.push(worker);
   }
 
   async close(): Promise<void> {
