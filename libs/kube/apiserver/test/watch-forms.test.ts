@@ -48,7 +48,9 @@ function framesOf(body: Buffer): readonly { readonly type: string; readonly obje
   return frames;
 }
 
-await call("POST", maps, configMap("one"));
+for (const name of ["one", "two"]) await call("POST", maps, configMap(name));
+// The tests only read, and each of their watches lasts a second.
+t.jobs = 6;
 
 t.test("a protobuf watch is a sequence of frames", async (t) => {
   const accept = "application/vnd.kubernetes.protobuf;stream=watch";
@@ -112,7 +114,6 @@ t.test("an unsupported format is rejected, or the next acceptable one is used", 
 });
 
 t.test("watches by their old paths: all, of a namespace, of one object", async (t) => {
-  await call("POST", maps, configMap("two"));
   const old = (path: string, query = "timeoutSeconds=1&resourceVersion=0") =>
     call("GET", `/api/v1/watch/${path}?${query}`);
   const names = ({ text }: { readonly text: string }) =>

@@ -3,8 +3,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Test } from "tap";
 import { exactJson, type JsonObject, parseExactJson } from "@triarch/apimachinery";
-import { issueCertificate } from "@triarch/pki";
-import { testCa } from "./test-server.ts";
+import { serving, testCa } from "./test-server.ts";
 
 interface Review {
   readonly kind: string;
@@ -23,11 +22,8 @@ export interface TestWebhook {
 
 /** `respond` returns the response without its uid, or undefined to send no response. */
 export async function startWebhook(t: Test, respond: Respond): Promise<TestWebhook> {
-  const nowMs = Date.now();
-  const names = { commonName: "hook", ipAddresses: ["127.0.0.1"], usages: ["server"] as const, nowMs, validityDays: 1 };
-  const { certificatePem, keyPem } = await issueCertificate(testCa, names);
   const hook = { requests: [] as JsonObject[], respond };
-  const server = createServer({ cert: certificatePem, key: keyPem }, (incoming, reply) => {
+  const server = createServer({ cert: serving.certificatePem, key: serving.keyPem }, (incoming, reply) => {
     const parts: Buffer[] = [];
     incoming.on("data", (part: Buffer) => parts.push(part));
     incoming.on("end", () => {
