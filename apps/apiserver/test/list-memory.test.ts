@@ -1,4 +1,4 @@
-// A list of 10,000 pods of 5 kB, from a server in a process of its own: its resident memory grows by less than 64 MiB at
+// A list of 300 pods of 160 kB, from a server in a process of its own: its resident memory grows by less than 40 MiB at
 // the peak, however slowly the client reads.
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -11,14 +11,15 @@ import { Agent, request } from "undici";
 import { freePort } from "@triarch/test-ports";
 import { token, until } from "./support/fixtures.ts";
 
-const podCount = 10_000;
-const podBytes = 5_000;
-const extraBytesMax = 64 * 1024 * 1024;
+const podCount = 300;
+const podBytes = 160_000;
+/** Less than the list, so a list that is built in memory exceeds it. */
+const extraBytesMax = 40 * 1024 * 1024;
 const writersAtOnce = 16;
 const pods = "/api/v1/namespaces/default/pods";
 const skip = existsSync("/proc/self/clear_refs") ? false : "no peak of resident memory without Linux's /proc";
 
-t.setTimeout(110_000);
+t.setTimeout(200_000);
 
 t.test("a long list needs little memory beside the cache", { skip }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "list-memory-"));
@@ -82,7 +83,10 @@ t.test("a long list needs little memory beside the cache", { skip }, async (t) =
 });
 
 function largePod(name: string): object {
-  const env = Array.from({ length: 40 }, (_, at) => ({ name: `VARIABLE_${at}`, value: `${at}`.padStart(80, "v") }));
+  const env = Array.from({ length: 40 }, (_, at) => ({
+    name: `VARIABLE_${at}`,
+    value: `${at}`.padStart(podBytes / 40, "v"),
+  }));
   return {
     apiVersion: "v1",
     kind: "Pod",
