@@ -18,12 +18,14 @@ interface Surroundings {
   readonly start?: (api: ApiClient) => Promise<() => Promise<void>>;
   /** Further arguments of `triarch api`. */
   readonly serverArguments?: readonly string[];
+  /** How many cases run at once. For those that mostly wait, and share no object. */
+  readonly jobs?: number;
 }
 
 /** @param areas the cases, grouped by upstream's test area */
 export async function conformance(
   areas: Readonly<Record<string, readonly TestCase[]>>,
-  { start, serverArguments = [] }: Surroundings = {},
+  { start, serverArguments = [], jobs = 1 }: Surroundings = {},
 ): Promise<void> {
   t.setTimeout(fileTimeoutMs);
   const server = await startApiProcess(...serverArguments);
@@ -35,12 +37,16 @@ export async function conformance(
     await server.close();
   });
   if (start !== undefined) stops.push(await start(api));
+  t.jobs = jobs;
+  const running: Promise<unknown>[] = [];
   for (const [area, cases] of Object.entries(areas)) {
     for (const { name, steps } of cases) {
-      await t.test(`${area} ${name}`, async (t) => {
+      const test = t.test(`${area} ${name}`, async (t) => {
         const namespace = await api.makeNamespace();
         await steps(t, api, namespace);
       });
+      running.push(test);
     }
   }
+  await Promise.all(running);
 }

@@ -190,72 +190,76 @@ const applied =
   };
 const named = ["metadata:", "  name: mytest"];
 
-await conformance({
-  "CustomResourceDefinition resources": [
-    {
-      name: "Simple CustomResourceDefinition creating/deleting custom resource definition objects works",
-      steps: simple,
-    },
-    { name: "Simple CustomResourceDefinition listing custom resource definition objects works", steps: listed },
-    {
-      name: "Simple CustomResourceDefinition getting/updating/patching custom resource definition status sub-resource works",
-      steps: status,
-    },
-    {
-      name: "should include custom resource definition resources in discovery documents",
-      steps: (t, api) =>
-        isDiscovered(t, api, {
-          group: "apiextensions.k8s.io",
-          version: "v1",
-          resource: "customresourcedefinitions",
-          kind: "CustomResourceDefinition",
-          namespaced: false,
-        }),
-    },
-    { name: "custom resource defaulting for requests and from storage works", steps: defaults },
-  ],
-  "CustomResourceDefinition Watch": [
-    { name: "CustomResourceDefinition Watch watch on custom resource definition objects", steps: watched },
-  ],
-  AggregatedDiscovery: [
-    { name: "should support aggregated discovery interface for CRDs", steps: inDiscovery },
-    { name: "should support raw aggregated discovery request for CRDs", steps: inDiscovery },
-  ],
-  FieldValidation: [
-    {
-      name: "should create/apply a valid CR for CRD with validation schema",
-      steps: applied({ schema: specSchema() }, [...named, "spec:", "  foo: foo1"]),
-    },
-    {
-      name: "should create/apply a CR with unknown fields for CRD with no validation schema",
-      steps: applied({}, [...named, "spec:", "  unknown: uk1"]),
-    },
-    {
-      name: "should create/apply an invalid CR with extra properties for CRD with validation schema",
-      steps: applied(
-        { schema: specSchema() },
-        [...named, "unknownField: unknown", "spec:", "  foo: foo1"],
-        /\.unknownField: field not declared in schema/,
-      ),
-    },
-    {
-      name: "should detect unknown metadata fields in both the root and embedded object of a CR",
-      steps: applied(
-        { schema: specSchema(preserving, { template: embedded }) },
-        [
-          ...[...named, "  unknownMeta: unknown", "spec:", "  template:", "    apiversion: foo/v1", "    kind: Sub"],
-          ...["    metadata: { unknownSubMeta: unknown, name: subobject, namespace: other }", "  foo: foo1"],
-        ],
-        /\.(spec\.template\.metadata\.unknownSubMeta|metadata\.unknownMeta): field not declared in schema/,
-      ),
-    },
-    {
-      name: "should detect duplicates in a CR when preserving unknown fields",
-      steps: applied(
-        { schema: specSchema(preserving) },
-        [...named, "spec:", "  unknown: uk1", "  foo: foo1", "  foo: foo2"],
-        /line 9: key \\"foo\\" already set in map/,
-      ),
-    },
-  ],
-});
+await conformance(
+  {
+    "CustomResourceDefinition resources": [
+      {
+        name: "Simple CustomResourceDefinition creating/deleting custom resource definition objects works",
+        steps: simple,
+      },
+      { name: "Simple CustomResourceDefinition listing custom resource definition objects works", steps: listed },
+      {
+        name: "Simple CustomResourceDefinition getting/updating/patching custom resource definition status sub-resource works",
+        steps: status,
+      },
+      {
+        name: "should include custom resource definition resources in discovery documents",
+        steps: (t, api) =>
+          isDiscovered(t, api, {
+            group: "apiextensions.k8s.io",
+            version: "v1",
+            resource: "customresourcedefinitions",
+            kind: "CustomResourceDefinition",
+            namespaced: false,
+          }),
+      },
+      { name: "custom resource defaulting for requests and from storage works", steps: defaults },
+    ],
+    "CustomResourceDefinition Watch": [
+      { name: "CustomResourceDefinition Watch watch on custom resource definition objects", steps: watched },
+    ],
+    AggregatedDiscovery: [
+      { name: "should support aggregated discovery interface for CRDs", steps: inDiscovery },
+      { name: "should support raw aggregated discovery request for CRDs", steps: inDiscovery },
+    ],
+    FieldValidation: [
+      {
+        name: "should create/apply a valid CR for CRD with validation schema",
+        steps: applied({ schema: specSchema() }, [...named, "spec:", "  foo: foo1"]),
+      },
+      {
+        name: "should create/apply a CR with unknown fields for CRD with no validation schema",
+        steps: applied({}, [...named, "spec:", "  unknown: uk1"]),
+      },
+      {
+        name: "should create/apply an invalid CR with extra properties for CRD with validation schema",
+        steps: applied(
+          { schema: specSchema() },
+          [...named, "unknownField: unknown", "spec:", "  foo: foo1"],
+          /\.unknownField: field not declared in schema/,
+        ),
+      },
+      {
+        name: "should detect unknown metadata fields in both the root and embedded object of a CR",
+        steps: applied(
+          { schema: specSchema(preserving, { template: embedded }) },
+          [
+            ...[...named, "  unknownMeta: unknown", "spec:", "  template:", "    apiversion: foo/v1", "    kind: Sub"],
+            ...["    metadata: { unknownSubMeta: unknown, name: subobject, namespace: other }", "  foo: foo1"],
+          ],
+          /\.(spec\.template\.metadata\.unknownSubMeta|metadata\.unknownMeta): field not declared in schema/,
+        ),
+      },
+      {
+        name: "should detect duplicates in a CR when preserving unknown fields",
+        steps: applied(
+          { schema: specSchema(preserving) },
+          [...named, "spec:", "  unknown: uk1", "  foo: foo1", "  foo: foo2"],
+          /line 9: key \\"foo\\" already set in map/,
+        ),
+      },
+    ],
+  },
+  // The deletion of a definition takes two seconds.
+  { jobs: 8 },
+);

@@ -15,7 +15,7 @@ t.test("writes continue, a snapshot starts a new chain, and the gap is reported"
   const registry = createRegistry("test");
   const cluster = await LocalCluster.start(t, 1, {
     registry,
-    backupLimits: { cutIntervalMs: 0, backlogBytesMax: 20_000 },
+    backupLimits: { tickMs: 100, cutIntervalMs: 0, backlogBytesMax: 20_000 },
   });
   const { server } = await cluster.leader();
   await using bucket = await startBucket(t.testdirName);
