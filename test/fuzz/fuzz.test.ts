@@ -1,4 +1,4 @@
-// A minute of fuzzing with a fixed seed, and proof that the fuzzer finds planted faults. `npm run fuzz` runs longer.
+// A few rounds of fuzzing with a fixed seed, and proof that the fuzzer finds planted faults. fuzz.long.ts runs more.
 import t from "tap";
 import { utf8Text } from "@triarch/base";
 import { Fuzzer } from "./fuzzer.ts";
@@ -6,9 +6,12 @@ import { loadTargets } from "./load-targets.ts";
 import type { FuzzTarget } from "./target.ts";
 
 const seed = 1;
-const durationMs = 60_000;
-/** A faster machine stops here, so that it runs no input that a slower one has never run. */
-const roundsMax = 40;
+const rounds = 4;
+/** A round of these costs ten times that of the others. */
+const slowTargets = ["api-yaml", "supervisor CSR"];
+const slowTargetRounds = 2;
+/** For the growth checks of random slices. Those that a target lists have the full size. */
+const repeatedBytesMax = 128 * 1024;
 /** For each target, so that a stall fails the target that has it. */
 const timeout = 120_000;
 t.setTimeout(400_000);
@@ -53,14 +56,13 @@ t.test("mutated inputs stay small, and timers run between rounds", async (t) => 
   t.ok(timeLimit.aborted);
 });
 
-const targets = await loadTargets();
-for (const target of targets) {
+for (const target of await loadTargets()) {
   t.test(target.name, { timeout }, async (t) => {
     for (const input of target.seeds) await target.run(new Uint8Array(Buffer.from(input)));
     const fuzzer = new Fuzzer(target, seed);
     await fuzzer.start();
-    const deadlineMs = performance.now() + durationMs / targets.length;
-    for (let round = 0; round < roundsMax && performance.now() < deadlineMs; round++) await fuzzer.round();
+    const count = slowTargets.includes(target.name) ? slowTargetRounds : rounds;
+    for (let round = 0; round < count; round++) await fuzzer.round(repeatedBytesMax);
     t.strictSame(
       fuzzer.findings.map(({ description }) => description),
       [],

@@ -60,8 +60,8 @@ export class Fuzzer {
     }
   }
 
-  /** Runs a batch of mutated inputs and one growth check. */
-  async round(): Promise<void> {
+  /** Runs a batch of mutated inputs, and one growth check of up to `repeatedBytesMax`. */
+  async round(repeatedBytesMax = growthBytesMax): Promise<void> {
     const { corpus } = this.#material;
     for (let count = 0; count < mutationsPerPump; count++) {
       const input = mutate(this.#rng, this.#material).slice(0, this.#target.inputBytesMax);
@@ -71,7 +71,7 @@ export class Fuzzer {
       this.#outcomes.add(outcome);
       corpus.push(input);
     }
-    await this.#checkGrowth("a repeated slice", pump(this.#rng, this.#material));
+    await this.#checkGrowth("a repeated slice", pump(this.#rng, this.#material), repeatedBytesMax);
     // Most targets never wait. Without a turn of the event loop, a time limit would expire in a later target.
     await setImmediate();
   }
@@ -97,8 +97,12 @@ export class Fuzzer {
   }
 
   /** Compares sizes in ascending order, so that a quadratic parser is reported before it gets the largest input. */
-  async #checkGrowth(name: string, inputOf: (sizeBytes: number) => Uint8Array): Promise<void> {
-    const largestBytes = Math.min(growthBytesMax, this.#target.inputBytesMax);
+  async #checkGrowth(
+    name: string,
+    inputOf: (sizeBytes: number) => Uint8Array,
+    bytesMax = growthBytesMax,
+  ): Promise<void> {
+    const largestBytes = Math.min(bytesMax, this.#target.inputBytesMax);
     for (const divisor of [growthFactor ** 2, growthFactor, 1]) {
       if (this.#findings.has("growth")) return;
       const large = inputOf(Math.floor(largestBytes / divisor));
