@@ -12,7 +12,7 @@ import {
   type Pod,
   type VolumeAttachment,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef, type WatchOptions } from "@triarch/client";
 import { failoverCondition, rosterOf, withGuardRecord } from "@triarch/failover";
 import { hasEnded, isBeingDeleted, nameOf } from "@triarch/reconcile";
 import { addNode } from "./support/nodes.ts";
@@ -29,14 +29,30 @@ function prepare(informers: VirtualCluster["informers"]): void {
   for (const ref of [volumeAttachments, events, configMaps]) informers.get(ref);
 }
 
+/** The controllers' watches miss the changes of the Leases of these nodes. */
+function missingLeases(client: KubeClient, unwatched: ReadonlySet<string>): KubeClient {
+  return {
+    ...client,
+    async *watch<T extends KubeObject>(ref: ResourceRef, options: WatchOptions) {
+      for await (const event of client.watch<T>(ref, options)) {
+        const name = nameOf(event.object as KubeObject);
+        const isMissed = [...unwatched].some((node) => name === node || name === guardLeaseName(node));
+        if (ref.resource !== leases.resource || !isMissed) yield event;
+      }
+    },
+  };
+}
+
 /** Nodes n1 to nCOUNT renew both of their Leases until they are silent. Pods that prefer nothing begin on n1. */
 async function withNodes(
   count: number,
   nodeFailoverMs: number | undefined,
-  use: (lab: ReturnType<typeof labOf>) => Promise<void>,
+  use: (lab: ReturnType<typeof labOf> & { unwatched: Set<string> }) => Promise<void>,
 ) {
+  const unwatched = new Set<string>();
   const options = {
     prepare,
+    wrapClient: (client: KubeClient) => missingLeases(client, unwatched),
     heartbeats: "outdated" as const,
     nodeMonitorGracePeriodMs: 40_000,
     controllerOptions: { nodeFailoverMs },
@@ -66,7 +82,7 @@ async function withNodes(
     );
     await until(() => informers.get(resourceRefs.serviceAccounts).lister.get("default/default") !== undefined);
     await time.sleep(6_000);
-    await use(lab).finally(() => renewals.cancel());
+    await use({ ...lab, unwatched }).finally(() => renewals.cancel());
   });
 }
 
@@ -344,4 +360,25 @@ await t.test("a verdict ends when the node returns without its guard", { timeout
     t.match(conditionOf("n1"), { reason: "NoProof", message: /the node runs no guard/ });
     t.equal(nodesOf("db"), "n1");
   }),
+);
+
+await t.test(
+  "a stalled watch is no silence, and a guard that fell silent first is no proof",
+  { timeout: 120_000 },
+  (t) =>
+    withNodes(3, 10_000, async ({ time, until, silentNodes, unguarded, unwatched, deploy, nodesOf, conditionOf }) => {
+      await deploy("replicaSets", "web");
+      await deploy("statefulSets", "db");
+      unwatched.add("n1");
+      await time.sleep(20_000);
+      t.equal(nodesOf("web"), "n1");
+      unwatched.clear();
+      await time.sleep(4_000);
+      unguarded.add("n1");
+      await time.sleep(10_000);
+      silentNodes.add("n1");
+      await until(() => conditionOf("n1")?.reason === "NoProof");
+      t.match(conditionOf("n1")?.message, "the machine still responded after its guard had gone silent");
+      t.same([nodesOf("web"), nodesOf("db")], ["n2", "n1"]);
+    }),
 );
