@@ -35,7 +35,7 @@ function missingLeases(client: KubeClient, unwatched: ReadonlySet<string>): Kube
     ...client,
     async *watch<T extends KubeObject>(ref: ResourceRef, options: WatchOptions) {
       for await (const event of client.watch<T>(ref, options)) {
-        const name = nameOf(event.object as KubeObject);
+        const name = nameOf(event.object);
         const isMissed = [...unwatched].some((node) => name === node || name === guardLeaseName(node));
         if (ref.resource !== leases.resource || !isMissed) yield event;
       }
