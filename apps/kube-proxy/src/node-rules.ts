@@ -24,12 +24,14 @@ export function allJumps(prefix: string): Jump[] {
  * Declares the targets of `allJumps`.
  * @param podCidrs this node's own
  * @param podFacingPorts the TCP ports of this host that its pods may use whatever the host's firewall says
+ * @param tunnelSources the IPv4 addresses of the other hosts
  */
 export function nodeRules(
   flags: ProxyFlags,
   family: IpFamily,
   podCidrs: readonly string[],
   podFacingPorts: readonly number[] = [],
+  tunnelSources: readonly string[] = [],
 ): Section {
   const [cluster, own] = [flags.clusterCidr, podCidrs].map((cidrs) => cidrs.find((cidr) => familyOf(cidr) === family));
   const nat: string[] = [];
@@ -43,6 +45,10 @@ export function nodeRules(
     filter.push(
       `-A TRIARCH-INPUT -s ${cluster} ${vxlan} -j DROP`,
       `-A TRIARCH-FORWARD -s ${cluster} ! -d ${cluster} ${vxlan} -j DROP`,
+      // The tunnel listens on every address, and a packet that enters it reaches every pod.
+      `-A TRIARCH-INPUT ${vxlan} -j TRIARCH-TUNNEL`,
+      ...tunnelSources.map((ip) => `-A TRIARCH-TUNNEL -s ${ip}/32 -j RETURN`),
+      "-A TRIARCH-TUNNEL -j DROP",
     );
   }
   if (flags.nodeRoutes && !flags.host) {
@@ -63,6 +69,6 @@ export function nodeRules(
   }
   return {
     nat: { chains: ["TRIARCH-DNS", "TRIARCH-POSTROUTING"], rules: nat },
-    filter: { chains: ["TRIARCH-POLICY", "TRIARCH-FORWARD", "TRIARCH-INPUT"], rules: filter },
+    filter: { chains: ["TRIARCH-POLICY", "TRIARCH-FORWARD", "TRIARCH-INPUT", "TRIARCH-TUNNEL"], rules: filter },
   };
 }

@@ -129,6 +129,11 @@ async function releaseProbeAddresses({ clusterCidr }: ProxyFlags, kept: string |
   }
 }
 
+/** The addresses from which the other hosts send VXLAN packets, sorted. */
+export function tunnelSources(flags: ProxyFlags, informers: ClusterInformers): string[] {
+  return [...new Set(peersOf(flags, informers).flatMap(({ ips }) => ips.find(isIpv4) ?? []))].sort();
+}
+
 /** Nodes first. */
 function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[] {
   // Masters need a tunnel for replies even if they are not nodes.

@@ -32,6 +32,7 @@ import { clearStaleFlows, forgetConnections } from "./conntrack.ts";
 import { isPlainIp, type ProxyFlags } from "./flags.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 import { allJumps, nodeRules } from "./node-rules.ts";
+import { tunnelSources } from "./pod-routing.ts";
 import { markerChain, type Ownership } from "./ownership.ts";
 import type { ProblemReporter } from "./problem-reporter.ts";
 import { ProgrammingLatency } from "./programming-latency.ts";
@@ -77,6 +78,7 @@ export class Proxier {
   /** Undefined after a change of a node. */
   #guard: HostGuard | undefined;
   #hosts: ProtectedHosts | undefined;
+  #tunnelSources: readonly string[] = [];
   #configKey = "";
   #sysctls: Sysctls | undefined;
   #hasWrittenSysctls = false;
@@ -213,7 +215,10 @@ export class Proxier {
       ...serverMetricsPorts.filter((port) => flags.reservedPorts.includes(port)),
     ];
     const podFacingPorts = [...new Set([kubeletPort, ...ownApiPorts, ...ownMetricsPorts])].filter(isPort);
-    this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node), podFacingPorts));
+    // Most syncs are for Services, and need not visit every node.
+    if (this.#guard === undefined || this.#changed.has(apiService))
+      this.#tunnelSources = tunnelSources(flags, informers);
+    this.#rules.set("~node", nodeRules(flags, family, podCidrsOf(node), podFacingPorts, this.#tunnelSources));
     const marker = { chains: ownership.prefix === "KUBE-" ? [markerChain] : [], rules: [] };
     this.#rules.set("marker", { nat: marker, filter: marker });
     return { ...config, endpointComments: services.length <= commentedServicesMax };
