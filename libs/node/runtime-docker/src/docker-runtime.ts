@@ -27,7 +27,7 @@ import { attachTo, execute, runCommand } from "./commands.ts";
 import { hasUnifiedCgroups, killAsGroup, membershipOf, requireLocalProcess } from "./container-process.ts";
 import { containerOptions, resourceOptions, sandboxOptions, type PauseImage } from "./create-options.ts";
 import { Engine, jsonLines, statusCodeOf, unlessDone } from "./engine.ts";
-import { engineFeatures, type EngineInfo } from "./engine-info.ts";
+import { engineFeatures, requireEnforceable, type EngineInfo } from "./engine-info.ts";
 import { extractImage, ImageDigests, imageInfo, pullImage, removeImage } from "./images.ts";
 import { containerRecord } from "./inspect.ts";
 import { labelNames, nodeFilter, podLabels, podOf, type NodeLabels } from "./labels.ts";
@@ -77,6 +77,7 @@ class DockerRuntime implements NodeRuntime {
   readonly #logs: PublishedLogs | undefined;
   #podCidrs: readonly string[] | undefined;
   #features: RuntimeFeatures | undefined;
+  #info: EngineInfo | undefined;
   #limits: HostLimits | undefined;
 
   constructor(options: DockerRuntimeOptions) {
@@ -94,10 +95,10 @@ class DockerRuntime implements NodeRuntime {
   }
 
   async features(): Promise<RuntimeFeatures> {
-    if (this.#features !== undefined) return this.#features;
-    const engine = this.#engine;
-    const info = (await engine.call("info", () => engine.docker.info())) as EngineInfo;
-    return (this.#features = engineFeatures(info, await engine.speaks(recursiveReadOnlyApiMinor)));
+    return (this.#features ??= engineFeatures(
+      await this.#engineInfo(),
+      await this.#engine.speaks(recursiveReadOnlyApiMinor),
+    ));
   }
 
   setPodCidr(podCidrs: string): void {
@@ -147,6 +148,7 @@ class DockerRuntime implements NodeRuntime {
   }
 
   async createContainer(sandbox: Sandbox, config: ContainerConfig): Promise<string> {
+    requireEnforceable(await this.#engineInfo(), config.resources);
     const environment = {
       sandbox: await this.#engine.mustInspect(sandbox.id),
       recursiveReadOnly: await this.#engine.speaks(recursiveReadOnlyApiMinor),
@@ -167,6 +169,7 @@ class DockerRuntime implements NodeRuntime {
   }
 
   async updateContainer(id: string, resources: ContainerResources): Promise<void> {
+    requireEnforceable(await this.#engineInfo(), resources);
     await this.#engine.call("update container", (abortSignal) =>
       this.#container(id).update({ ...resourceOptions(resources), abortSignal }),
     );
@@ -303,6 +306,10 @@ class DockerRuntime implements NodeRuntime {
 
   async close(): Promise<void> {
     // Every request has its own connection; event streams end with the signal given to `subscribe`.
+  }
+
+  async #engineInfo(): Promise<EngineInfo> {
+    return (this.#info ??= (await this.#engine.call("info", () => this.#engine.docker.info())) as EngineInfo);
   }
 
   #container(id: string): Docker.Container {

@@ -1,10 +1,12 @@
 // What an engine can do, from its `info`. Pure.
-import type { RuntimeFeatures } from "@triarch/cri";
+import type { ContainerResources, RuntimeFeatures } from "@triarch/cri";
 
 export interface EngineInfo {
   readonly SecurityOptions?: readonly string[] | null;
   readonly DockerRootDir?: string;
   readonly CgroupDriver?: string;
+  readonly MemoryLimit?: boolean;
+  readonly CpuCfsQuota?: boolean;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
   readonly Containerd?: { readonly Address?: string } | null;
 }
@@ -22,6 +24,17 @@ export function engineFeatures(info: EngineInfo, recursiveReadOnly: boolean): Ru
     cgroupDriver: driver === "systemd" || driver === "cgroupfs" ? driver : undefined,
     storageDir: usesSystemContainerdStore(info) ? "/var/lib/containerd" : info.DockerRootDir,
   };
+}
+
+/** @throws Error for a limit that the engine would drop, with no more than a warning in its response */
+export function requireEnforceable(info: EngineInfo, { memoryLimitBytes, cpuQuotaMicros }: ContainerResources): void {
+  const lacksMemory = memoryLimitBytes !== undefined && info.MemoryLimit === false;
+  const lacksCpu = cpuQuotaMicros !== undefined && info.CpuCfsQuota === false;
+  if (!lacksMemory && !lacksCpu) return;
+  const name = lacksMemory ? "memory" : "cpu";
+  throw new Error(
+    `this node cannot enforce a ${name} limit, because its ${name} cgroup controller is missing; run \`triarch doctor\` there, or remove the limit`,
+  );
 }
 
 /** A containerd that dockerd starts itself has its socket in Docker's run directory, and its data below DockerRootDir. */

@@ -8,7 +8,7 @@ import type Docker from "dockerode";
 import t from "tap";
 import { exitReasonOf } from "@triarch/cri";
 import { killAsGroup, requireLocalProcess } from "../src/container-process.ts";
-import { engineFeatures } from "../src/engine-info.ts";
+import { engineFeatures, requireEnforceable } from "../src/engine-info.ts";
 import { Engine } from "../src/engine.ts";
 import { ImageDigests, pullImage } from "../src/images.ts";
 import { withinHostLimits } from "../src/restricted-host.ts";
@@ -18,6 +18,13 @@ function engineWith(pulls: PassThrough[]): Engine {
   const docker = { pull: async () => pulls.shift(), getImage: () => ({ inspect: async () => image }) };
   return new Engine(docker as unknown as Docker);
 }
+
+t.test("a limit that the engine would drop is rejected", async (t) => {
+  const info = { MemoryLimit: false, CpuCfsQuota: true };
+  t.throws(() => requireEnforceable(info, { memoryLimitBytes: 1 }), /cannot enforce a memory limit/);
+  t.throws(() => requireEnforceable({ CpuCfsQuota: false }, { cpuQuotaMicros: 1 }), /cannot enforce a cpu limit/);
+  t.doesNotThrow(() => requireEnforceable(info, { cpuShares: 2, cpuQuotaMicros: 1 }));
+});
 
 t.test("images of the containerd store are in containerd's directory", (t) => {
   const info = { DockerRootDir: "/data", DriverStatus: [["driver-type", "io.containerd.snapshotter.v1"]] };
