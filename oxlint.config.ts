@@ -19,6 +19,7 @@ const unsimulatedFiles = [
   "libs/kube/encryption/src/**",
   "libs/ops/{console,drill}/src/**",
   "libs/ops/supervisor/src/faults/*",
+  "libs/ops/supervisor/src/processes/ps.ts",
   "libs/system/{local-grpc,platform}/src/**",
   "libs/system/machine/src/{containerd,docker-engine,local-image,system-packages}.ts",
   "libs/system/telemetry/src/idle-memory.ts",

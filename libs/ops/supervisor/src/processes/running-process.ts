@@ -1,10 +1,11 @@
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { startTimeByPs } from "./ps.ts";
 
 /** A process, identified by its pid and start time so that a reused pid does not match. */
 export interface RunningProcess {
   readonly name: string;
   readonly pid: number;
-  /** Clock ticks since boot, from /proc; empty where there is no /proc. */
+  /** Clock ticks since boot, from /proc, or the date that `ps` prints where there is no /proc. */
   readonly startTime: string;
 }
 
@@ -15,7 +16,7 @@ export function processStartTime(pid: number, { platform = systemPlatform }: OnP
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return fields[0] === "Z" ? undefined : fields[19];
   } catch {
-    return undefined;
+    return platform.files.existsSync(`/proc/${platform.process.pid}/stat`) ? undefined : startTimeByPs(pid);
   }
 }
 
