@@ -1,7 +1,7 @@
 import { cleanUpNodes } from "@triarch/host";
 import { requireDataDirectory, topologyOf, startCommands } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
-import { takeDown } from "@triarch/provision";
+import { sudoKubeconfigPath, takeDown } from "@triarch/provision";
 import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";
 import { deleteData } from "./delete-data.ts";
@@ -25,6 +25,7 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
       () => deleteData(platform, paths.root),
       () => paths.root,
     );
+    if (kind === "local") await platform.files.rm(sudoKubeconfigPath(paths), { force: true });
   } else {
     platform.console.log(`The data stays in ${paths.root}; \`triarch ${startCommands[kind]}\` starts it again.`);
   }

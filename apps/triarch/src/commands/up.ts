@@ -3,7 +3,12 @@ import colours from "picocolors";
 import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files";
 import { settingsOf } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "@triarch/provision";
+import {
+  kubeconfigForCaller,
+  startLocalCluster,
+  type LocalClusterOptions,
+  type RunningCluster,
+} from "@triarch/provision";
 import { terminalProgress } from "../output/progress.ts";
 
 export interface UpOptions extends Omit<LocalClusterOptions, "settings" | "logLevel"> {
@@ -26,7 +31,9 @@ export async function upCommand(platform: Platform, options: UpOptions, signal: 
     if (signal.aborted) return 130;
     throw error;
   }
-  const steps = whatToTry(clusterPaths(options.dataDir), platform.process.env["npm_lifecycle_event"]);
+  const paths = clusterPaths(options.dataDir);
+  const kubeconfig = await kubeconfigForCaller(platform, paths);
+  const steps = whatToTry({ ...paths, kubeconfig }, platform.process.env["npm_lifecycle_event"]);
   if (cluster === undefined) {
     platform.console.log(
       `This cluster is running already. See \`triarch status\`, stop it with \`triarch down\`.\n\n${steps}`,

@@ -1,9 +1,11 @@
 // The machine's side of a cluster with containers: one bridge that is every node's uplink, one network namespace per
 // worker with its own routes and iptables, and the masters' addresses on the bridge. Plans are lists of commands, so that
 // they can be read and tested; all names carry the cluster id.
-import { namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/host-files";
+import { advertisedApiPort, namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/host-files";
+import { setting } from "@triarch/host-plan";
 import { tryCommand, CommandError, runCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
+import { trustInFirewalld } from "./host-firewall.ts";
 
 export type Command = readonly [file: string, ...args: string[]];
 
@@ -24,10 +26,14 @@ function hostRules(spec: ClusterSpec): readonly (readonly string[])[] {
   const bridge = bridgeName(spec.clusterId);
   const comment = ["-m", "comment", "--comment", `triarch ${spec.clusterId}`];
   const nodes = `${networks.nodePrefix}.0/24`;
+  const tunnelPort = setting(spec.settings ?? {}, "vxlan-port");
   // Docker sets the policy of FORWARD to DROP, and bridged frames pass it too.
   return [
     ["FORWARD", "-i", bridge, ...comment, "-j", "ACCEPT"],
     ["FORWARD", "-o", bridge, "-m", "conntrack", "--ctstate", "RELATED,ESTABLISHED,DNAT", ...comment, "-j", "ACCEPT"],
+    // For a firewall such as ufw. Pods have their worker's address here, so only the cluster's own ports are opened.
+    ["INPUT", "-i", bridge, "-d", nodes, "-p", "tcp", "--dport", String(advertisedApiPort), ...comment, "-j", "ACCEPT"],
+    ["INPUT", "-i", bridge, "-d", nodes, "-p", "udp", "--dport", tunnelPort, ...comment, "-j", "ACCEPT"],
     // Workers masquerade their pods' egress to their own addresses, which are private to this host too.
     [
       "POSTROUTING",
@@ -124,6 +130,7 @@ export async function tearDownWorkerNetwork(platform: Platform, spec: ClusterSpe
 /** @throws CommandError of the first command that failed. `tearDownNetwork` removes what was created until then */
 export async function setUpNetwork(platform: Platform, spec: ClusterSpec): Promise<void> {
   for (const [file, ...args] of setUpPlan(spec)) await runCommand(file, args, { timeoutMs: 15_000 }, { platform });
+  await trustInFirewalld(platform, bridgeName(spec.clusterId), true);
   if ((await platform.files.readFile(ipForward, "utf8")).trim() !== "0") return;
   await runCommand("ip", ["link", "set", bridgeName(spec.clusterId), "alias", enabledForwarding], undefined, {
     platform,
@@ -135,6 +142,7 @@ export async function setUpNetwork(platform: Platform, spec: ClusterSpec): Promi
 export async function tearDownNetwork(platform: Platform, spec: ClusterSpec): Promise<void> {
   const bridge = await tryCommand("ip", ["link", "show", bridgeName(spec.clusterId)], undefined, { platform });
   if (bridge.stdout.includes(enabledForwarding)) await platform.files.writeFile(ipForward, "0");
+  if (bridge.exitCode === 0) await trustInFirewalld(platform, bridgeName(spec.clusterId), false);
   for (const [file, ...args] of tearDownPlan(spec)) await tryCommand(file, args, { timeoutMs: 15_000 }, { platform });
 }
 

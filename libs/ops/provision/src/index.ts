@@ -6,3 +6,4 @@ export { runLocalSupervisor, type LocalPlan } from "./local-supervisor.ts";
 export { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "./start-cluster.ts";
 export { takeDown } from "./take-down.ts";
 export { importImage } from "./import-image.ts";
+export { kubeconfigForCaller, sudoKubeconfigPath } from "./sudo-kubeconfig.ts";

@@ -6,6 +6,7 @@ import {
   dockerVersion,
   ensureLocalImage,
   hasCommand,
+  installCommand,
   installPackages,
   localImage,
   missingPackages,
@@ -115,16 +116,11 @@ async function obstacleToContainers(
   if (process.platform !== "linux")
     return { what: `no containers on ${process.platform}`, remedy: "run on Linux for real ones" };
   if (platform.process.getuid?.() !== 0)
-    return { what: "not running as root", remedy: "Run as root for real containers" };
-  const missing = (await missingPackages(packages)).map((one) => one.name);
+    return { what: "not running as root", remedy: "For real containers, run as root with a new data directory" };
+  const missing = await missingPackages(packages);
   if (missing.length === 0) return undefined;
-  const what = `${missing.join(", ")} not installed`;
-  if (!options.systemPackages)
-    return {
-      what: `${what} (and --no-system-packages was given)`,
-      remedy: `Install with: apt-get install ${missing.join(" ")}`,
-    };
-  if (!(await hasCommand("apt-get", { platform })))
-    return { what: `${what} and there is no apt-get`, remedy: "Install them for real containers" };
-  return undefined;
+  const what = `${missing.map(({ name }) => name).join(", ")} not installed`;
+  const remedy = `Install with: ${await installCommand(missing)}`;
+  if (!options.systemPackages) return { what: `${what} (and --no-system-packages was given)`, remedy };
+  return (await hasCommand("apt-get", { platform })) ? undefined : { what: `${what} and there is no apt-get`, remedy };
 }

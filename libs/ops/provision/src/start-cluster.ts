@@ -20,6 +20,7 @@ import type { Settings } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";
+import { requireAgentsReachServers } from "./host-firewall.ts";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "./host-network.ts";
 import type { LocalPlan } from "./local-supervisor.ts";
 import { prepareMachine, startWorkerRuntimes } from "./machine.ts";
@@ -105,6 +106,11 @@ async function provision(
       `the cluster in ${paths.root} has the ${known.runtime} runtime, which this machine cannot run now`,
     );
   }
+  if (known?.runtime === "hollow" && options.runtime === undefined && platform.process.getuid?.() === 0) {
+    progress.note(
+      "this cluster was created with the hollow runtime, and keeps it. For real containers, pass another --data-dir, or first run `triarch down --delete-data`.",
+    );
+  }
   const base =
     known === undefined
       ? newClusterSpec({ ...defaults, ...definedShape(options), runtime }, { platform })
@@ -123,8 +129,12 @@ async function provision(
       "Node networks",
       async () => {
         // Containers of a run that was killed would lose their network.
-        await (known === undefined ? tearDownNetwork(platform, spec) : takeDown(spec, paths, { platform }));
+        await (known === undefined ? tearDownNetwork(platform, spec) : takeDown(known, paths, { platform }));
         await setUpNetwork(platform, spec);
+        await requireAgentsReachServers(platform, spec, bridgeName(spec.clusterId)).catch(async (error: unknown) => {
+          await tearDownNetwork(platform, spec);
+          throw error;
+        });
       },
       () => `bridge ${bridgeName(spec.clusterId)}, ${spec.workers.length} network namespaces`,
     );

@@ -7,6 +7,7 @@ import { isCode, messageOf, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { supervisorPaths } from "@triarch/supervisor";
 import type { MemberState, SettingsState } from "./stored-state.ts";
+import { otherOwnerError } from "./other-owner.ts";
 
 export type Runtime = "docker" | "cri" | "hollow";
 
@@ -214,10 +215,13 @@ export async function readClusterSpec(
     }
     return spec;
   } catch (error) {
-    throw new OperationError("unknownFormat", `cannot use ${paths.spec}: ${messageOf(error)}`, {
-      remedy: "it may be damaged or belong to another version of triarch; nothing was changed",
-      cause: error,
-    });
+    throw (
+      otherOwnerError(paths.spec, error) ??
+      new OperationError("unknownFormat", `cannot use ${paths.spec}: ${messageOf(error)}`, {
+        remedy: "it may be damaged or belong to another version of triarch; nothing was changed",
+        cause: error,
+      })
+    );
   }
 }
 

@@ -16,6 +16,7 @@ import { messageOf, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { clusterPaths } from "./cluster-spec.ts";
 import { noMemberState, type MemberState, type SettingsState } from "./stored-state.ts";
+import { otherOwnerError } from "./other-owner.ts";
 
 /** The identity with which a member first starts. Ids are hexadecimal; absent ones derive from peer URLs and token. */
 export interface StoreIdentity {
@@ -90,10 +91,13 @@ export async function readHostSpec(
     }
     return spec;
   } catch (error) {
-    throw new OperationError("unknownFormat", `cannot use ${paths.spec}: ${messageOf(error)}`, {
-      remedy: "it may be damaged or belong to a newer version of triarch; nothing was changed",
-      cause: error,
-    });
+    throw (
+      otherOwnerError(paths.spec, error) ??
+      new OperationError("unknownFormat", `cannot use ${paths.spec}: ${messageOf(error)}`, {
+        remedy: "it may be damaged or belong to a newer version of triarch; nothing was changed",
+        cause: error,
+      })
+    );
   }
 }
 
