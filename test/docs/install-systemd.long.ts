@@ -19,7 +19,7 @@ async function prepare(t: Test, guest: Guest): Promise<void> {
   await guest.copyIn(deb, `/root/${basename(deb)}`);
   const kubectlFile = await run("which", [(await findKubectl(top)) ?? "kubectl"]);
   await guest.copyIn(kubectlFile.trim(), "/usr/local/bin/kubectl");
-  const install = "apt-get install ./triarch_*_amd64.deb docker.io containernetworking-plugins busybox-static";
+  const install = "apt-get install --install-recommends ./triarch_*_amd64.deb";
   await guest.run(`echo y | ${fromGuide(install)}`);
   t.match(await guest.run(fromGuide("triarch doctor")), /Docker Engine +ok/);
 }

@@ -54,7 +54,7 @@ async function buildPackage(site: InstallSite): Promise<void> {
   const output = await runAsUser(top, "bash", "-euc", nextBlock("npm run package"));
   const [deb] = /^\S+\/release\/triarch_\S+_amd64\.deb$/m.exec(output) ?? [];
   assert.ok(deb !== undefined, output);
-  nextBlock("apt-get install ./triarch_*_amd64.deb");
+  nextBlock("apt-get install --install-recommends ./triarch_*_amd64.deb");
   await site.unpack(deb);
 }
 

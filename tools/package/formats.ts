@@ -47,8 +47,7 @@ Section: admin
 Priority: optional
 Installed-Size: ${Number.parseInt(run("du", "-sk", prefix))}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, libatomic1, ca-certificates, iproute2, iptables, conntrack
-Recommends: containernetworking-plugins, busybox-static, kmod
-Suggests: docker.io | containerd
+Recommends: docker.io | docker-ce | moby-engine | containerd | containerd.io | cri-o, containernetworking-plugins, busybox-static, kmod
 Description: ${summary}
  ${description}
 `;

@@ -67,9 +67,11 @@ export async function missingPackages(wanted: readonly SystemPackage[]): Promise
 
 /** The command that an operator runs on this machine to install the packages. */
 export async function installCommand(wanted: readonly SystemPackage[], isInstalled = hasCommand): Promise<string> {
-  if (!(await isInstalled("apt-get")) && (await isInstalled("dnf")))
-    return `dnf install ${wanted.map(({ name, rpmName = name }) => rpmName).join(" ")}`;
-  return `apt-get install ${wanted.map(({ name }) => name).join(" ")}`;
+  if ((await isInstalled("apt-get")) || !(await isInstalled("dnf")))
+    return `apt-get install ${wanted.map(({ name }) => name).join(" ")}`;
+  const command = `dnf install ${wanted.map(({ name, rpmName = name }) => rpmName).join(" ")}`;
+  if (!wanted.some(({ name }) => name === "containernetworking-plugins")) return command;
+  return `${command}  # release 10 has no containernetworking-plugins: unpack a release of github.com/containernetworking/plugins into /opt/cni/bin`;
 }
 
 /**

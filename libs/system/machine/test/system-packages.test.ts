@@ -55,9 +55,9 @@ t.test("the CNI plugins are found where the distribution has them", async (t) =>
 
 t.test("the remedy uses the machine's package manager", async (t) => {
   const wanted = workerPackages.filter(({ name }) => ["iproute2", "containernetworking-plugins"].includes(name));
-  t.equal(
+  t.match(
     await installCommand(wanted, async (name) => name === "dnf"),
-    "dnf install iproute containernetworking-plugins",
+    /^dnf install iproute containernetworking-plugins +# release 10 .*\/opt\/cni\/bin$/,
   );
   t.equal(await installCommand(wanted, async () => true), "apt-get install iproute2 containernetworking-plugins");
 });
