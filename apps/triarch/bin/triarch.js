@@ -11,7 +11,16 @@ import { ownNode, requireStartable } from "./own-node.js";
 
 const top = new URL("../../../", import.meta.url);
 
+/** The programs that it starts get a flag for this. The command itself is started without flags. */
+function hideExperimentalWarnings() {
+  for (const print of process.listeners("warning")) {
+    process.off("warning", print);
+    process.on("warning", (warning) => warning.name === "ExperimentalWarning" || print(warning));
+  }
+}
+
 async function runCommandLine() {
+  hideExperimentalWarnings();
   // Child processes inherit the variable. A folder that cannot be written only disables the cache.
   process.env.NODE_COMPILE_CACHE ??= join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "triarch");
   module.enableCompileCache(process.env.NODE_COMPILE_CACHE);

@@ -1,5 +1,5 @@
 import t from "tap";
-import { addressCandidates, successorOf } from "../src/machine/address-candidates.ts";
+import { addressCandidates, addressTowards, successorOf } from "../src/machine/address-candidates.ts";
 
 const zeros = "0".repeat(32);
 const route6 = (name: string, metric: string): string =>
@@ -36,4 +36,20 @@ t.test("a lost address is followed only on its interface, and never into a publi
   t.equal(successor("fd00::1", "2001:db8::1"), undefined, "public IPv6");
   t.equal(successor("203.0.113.1", "169.254.3.3"), undefined, "no lease yet");
   t.equal(successor("10.0.0.2", "10.0.0.7", "10.0.0.8"), undefined, "ambiguous");
+});
+
+t.test("a joining host takes the address from which it reaches the cluster", async (t) => {
+  const interfaces = {
+    lo: [{ address: "127.0.0.1", family: "IPv4", internal: true }] as const,
+    lan: having("192.168.1.5"),
+    vpn: having("100.64.0.3", "fd00:1::3"),
+    vpn6: having("fd00:2::9", "fd00:2::1"),
+  };
+  const addresses6 = "fd000002000000000000000000000009 03 40 00 01     vpn6\n";
+  const towards = (source: string) =>
+    addressTowards({ ...unrouted, routes: "lan\t00000000\t01\n", interfaces, addresses6 }, source);
+  t.equal(towards("100.64.0.3"), "100.64.0.3", "not the default route's");
+  t.equal(towards("fd00:1::3"), "100.64.0.3", "IPv4 is preferred");
+  t.equal(towards("fd00:2::9"), "fd00:2::1", "not a temporary one");
+  t.equal(towards("127.0.0.1"), undefined, "a tunnel says nothing");
 });

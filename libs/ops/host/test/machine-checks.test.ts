@@ -4,6 +4,7 @@ import t from "tap";
 import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
+import { checkCgroupControllers } from "../src/machine/cgroup-checks.ts";
 import { checkModules, modulesRemedy } from "../src/machine/checks.ts";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
 import { checkDockerEngine, checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
@@ -46,6 +47,47 @@ t.test("ufw must let the hosts in", async (t) => {
   ]);
   t.same(await warnings(server, ufw("Anywhere    ALLOW IN    10.0.0.0/24")), []);
   t.same(await warnings(server, { ufw: "Status: inactive\n" }), []);
+});
+
+t.test("iptables rules of any origin must let the hosts in", async (t) => {
+  const base = ["-A INPUT -i lo -j ACCEPT", "-A INPUT -p tcp -m state --state NEW -m tcp --dport 22 -j ACCEPT"];
+  const iptables = (...rules: string[]) => ({ iptables: [...base, ...rules].join("\n") });
+  const reject = "-A INPUT -j REJECT --reject-with icmp-host-prohibited";
+  t.match(await warnings(agent, iptables(reject)), [
+    /allows 10250.tcp, 10256.tcp, 8472.udp; iptables -I INPUT -s HOSTS/,
+  ]);
+  const somePorts = "-A INPUT -p tcp -m multiport --dports 80,10250:10256 -j ACCEPT";
+  t.match(await warnings(agent, iptables("-P INPUT DROP", somePorts)), [/no rule allows 8472.udp;/]);
+  t.match(await warnings(agent, iptables("-A INPUT -s 192.168.0.0/16 -j ACCEPT", reject)), [/denies/]);
+  t.same(await warnings(agent, iptables("-A INPUT -s 10.0.0.0/24 -j ACCEPT", reject)), []);
+  t.same(await warnings(agent, iptables("-A INPUT -s 10.9.9.9/32 -j DROP")), [], "it denies only some");
+  t.same(await warnings(agent, iptables("-P INPUT DROP", "-A INPUT -j ufw-before-input")), [], "ufw has its own check");
+});
+
+t.test("so must a table of nftables", async (t) => {
+  const nft = (policy: string, ...rules: string[]) => {
+    const lines = [`type filter hook input priority 0; policy ${policy};`, 'iif "lo" accept', ...rules];
+    return { nft: `table inet site {\n\tchain input {\n${lines.map((line) => `\t\t${line}\n`).join("")}\t}\n}\n` };
+  };
+  t.match(await warnings(agent, nft("drop", "tcp dport { 22, 10250-10256 } accept")), [
+    /allows 8472.udp; nft insert rule inet site input ip saddr HOSTS_SUBNET accept/,
+  ]);
+  t.match(await warnings(agent, nft("accept", "reject with icmpx 3")), [/table site denies/]);
+  t.same(await warnings(agent, nft("drop", "ip saddr { 10.0.0.0/24, 10.1.0.0/24 } accept")), []);
+  t.same(await warnings(agent, nft("accept", "tcp dport 23 drop")), []);
+});
+
+t.test("a missing cgroup controller is reported on both versions", async (t) => {
+  const missing = async (unified: string | undefined, mounted: string[]) => {
+    const files = {
+      readFile: async () => unified ?? Promise.reject(new Error("ENOENT")),
+      existsSync: (path: string) => mounted.some((name) => path.includes(`/${name}/`)),
+    };
+    return (await checkCgroupControllers(files as never)).filter(({ result }) => result !== "ok");
+  };
+  t.match(await missing("cpuset cpu io pids\n", []), [{ name: "memory cgroup", remedy: "cgroup_enable=memory" }]);
+  t.match(await missing(undefined, ["memory", "cpuset"]), [{ name: "cpu cgroup" }]);
+  t.same([await missing("cpu memory\n", []), await missing(undefined, ["cpu", "memory"])], [[], []]);
 });
 
 t.test("a public address, an unsynchronized clock and nm-cloud-setup are reported", async (t) => {

@@ -4,6 +4,7 @@ import { openAdminAccess } from "@triarch/access";
 import {
   advisory,
   check,
+  checkAccidentalMove,
   checkDiskLatency,
   checkPorts,
   checkSurroundings,
@@ -105,6 +106,7 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
   return [
     ...checks,
     ...ports,
+    ...checkAccidentalMove(directory.spec, platform),
     ...(await checkMachine(platform, directory.spec, root)),
     ...(await checkServers(platform, directory)),
   ];

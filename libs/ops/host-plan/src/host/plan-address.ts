@@ -43,7 +43,9 @@ export function planAddress({ desired, observed }: HostView): HostPlan | undefin
   if (next !== undefined) {
     const former = [address.current, ...address.former].slice(0, formerAddressesMax);
     const place = address.requested === undefined ? { isLocal: true, device: address.device } : { isLocal: false };
-    const moved = { current: next, moves: address.moves + 1, ...place, former };
+    // Following DHCP does not approve of an earlier move.
+    const isIntended = address.requested !== undefined || address.moves === 0 || address.isIntended === true;
+    const moved = { current: next, moves: address.moves + 1, ...place, former, isIntended };
     return recording({ address: moved }, `moved from ${address.current} to ${next}`);
   }
   if (isGone) {

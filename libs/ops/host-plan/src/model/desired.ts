@@ -41,6 +41,8 @@ export interface HostAddress {
   readonly device?: string | undefined;
   /** From `--advertise-address`, until the host has moved there. */
   readonly requested?: string | undefined;
+  /** The operator has named it, or it follows DHCP. Absent after a move by 0.4.0 or earlier, which may be an accident. */
+  readonly isIntended?: boolean | undefined;
   /** Earlier addresses, which a configuration file may still name. */
   readonly former: readonly string[];
 }

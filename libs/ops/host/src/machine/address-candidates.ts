@@ -34,6 +34,17 @@ export function addressCandidates({ interfaces, routes, routes6, addresses6 }: N
   return (ipv4.length > 0 ? ipv4 : physical).map(({ address }) => address);
 }
 
+/**
+ * The address that a joining host advertises: the one from which it reaches the cluster, unless that is a loopback
+ * address, as through a tunnel. An IPv6 source may be temporary, so its interface decides.
+ */
+export function addressTowards(state: NetworkState, source: string): string | undefined {
+  const device = deviceOf(state, source);
+  if (device === undefined || state.interfaces[device]?.some(({ internal }) => internal)) return undefined;
+  if (!source.includes(":")) return source;
+  return addressCandidates({ ...state, interfaces: { device: state.interfaces[device] } })[0];
+}
+
 export function deviceOf({ interfaces }: Pick<NetworkState, "interfaces">, address: string): string | undefined {
   const wanted = canonicalAddress(address);
   return Object.keys(interfaces).find((name) => interfaces[name]?.some((info) => info.address === wanted));

@@ -8,6 +8,7 @@ import { hasCommand, tryCommand } from "@triarch/machine";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { addressCandidates, type NetworkState } from "./address-candidates.ts";
+import { checkCgroupControllers } from "./cgroup-checks.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkCriRuntime } from "./cri-checks.ts";
 import { checkDockerEngine, checkPackages, checkRouteToPods } from "./worker-checks.ts";
@@ -67,6 +68,7 @@ export async function checkSystem(
   checks.push(...packages);
   if (packages.some(({ result }) => result === "failed")) return checks;
   checks.push(...(await checkModules(host, undefined, { platform })));
+  if (hasWorker(host)) checks.push(...(await checkCgroupControllers(platform.files)));
   if (hasWorker(host) && setting(host.settings, "runtime") === "docker")
     checks.push(await checkDockerEngine(undefined, { platform }));
   if (hasWorker(host) && setting(host.settings, "runtime") === "cri")

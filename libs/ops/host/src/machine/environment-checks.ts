@@ -5,8 +5,10 @@ import { hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files
 import { tryCommand } from "@triarch/machine";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkFirewalld, checkUfw, type RunProgram } from "./firewall-checks.ts";
+import { checkRejectRules } from "./reject-rules.ts";
 
 /** Private, shared, loopback and link-local ranges, and those for documentation and benchmarks. */
 const unroutedRanges = [
@@ -34,6 +36,7 @@ export async function checkSurroundings(
   const groups = await Promise.all([
     checkFirewalld(host, run),
     checkUfw(host, run),
+    checkRejectRules(host, deviceOf({ interfaces: platform.os.networkInterfaces() }, host.address), run),
     checkTimeSync(run),
     managesNetwork(host) ? checkCloudSetup(run) : [],
   ]);

@@ -14,7 +14,7 @@ export type RunProgram = (program: string, args: readonly string[]) => Promise<C
 const tunnelRange = "240.0.0.0/4";
 
 /** What other hosts connect to, as `PORT/PROTOCOL`. */
-function inboundPorts(host: HostOutline): readonly string[] {
+export function inboundPorts(host: HostOutline): readonly string[] {
   const { role, settings } = host;
   const names = role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
   const tcp = [
@@ -60,12 +60,12 @@ export async function checkUfw(host: HostOutline, run: RunProgram): Promise<read
   return [advisory(check("ufw", closed.length === 0, problem, `ufw allow from ${hostsPlaceholder(host)}`))];
 }
 
-function hostsPlaceholder({ address }: HostOutline): string {
+export function hostsPlaceholder({ address }: HostOutline): string {
   return isIPv6(address) ? "HOSTS_PREFIX" : "HOSTS_SUBNET";
 }
 
 /** @param rule such as `6443`, `2379-2380/tcp` or `80,6443:6444/tcp` */
-function coversPort(rule: string, wanted: string): boolean {
+export function coversPort(rule: string, wanted: string): boolean {
   const [port, protocol] = wanted.split("/");
   const [ranges = "", ruleProtocol = protocol] = rule.split("/");
   const includes = (range: string): boolean => {

@@ -44,6 +44,8 @@ export interface HostInstallation {
 /** How a server or an agent deals with the other hosts. */
 export interface HostNetwork {
   address(): Promise<Pick<ObservedHost, "hasAddress" | "addressDevice" | "detectedAddress">>;
+  /** What `status` should say about the address. */
+  addressProblems?(): readonly string[];
   /** @param own this host's report to them */
   exchange(own: HostReport | undefined): Promise<PeerNews>;
   portState(): Promise<GroupState>;

@@ -33,6 +33,7 @@ const busyForMsMax = 30_000;
 const waitingIntervalMs = 1_000;
 /** A host takes at most this many steps in a row before the next one has its turn. */
 const stepsMax = 20;
+const quietStartMs = 60_000;
 const affectingCredentials: readonly HostAction["kind"][] = [
   "record",
   "issue-certificates",
@@ -68,6 +69,8 @@ export class Reconciler {
   readonly #inTurn = serialQueue();
   /** The last line logged for each subject, so that a lasting condition is logged once. */
   readonly #said = new Map<string, string>();
+  /** By host. No store responds at first, which is not worth a line until it has lasted. */
+  readonly #quietUntilMs = new Map<string, number>();
   #period: Promise<CredentialPeriod | undefined> | undefined;
   #wake = new AbortController();
 
@@ -218,6 +221,7 @@ export class Reconciler {
       if (actions.length > 0 && failures.length === 0 && !isRepeated && step < stepsMax) continue;
       const problems = [
         ...(await this.groups.problems(name)),
+        ...(machine.network?.addressProblems?.() ?? []),
         ...(view.observed.isApiReady ? await kmsProblems(this.#platform, machine.topology, name) : []),
         ...(keys.error === undefined ? [] : [`cannot update the keys: ${explain(keys.error)}`]),
         ...failures.map(({ action, error }) => `cannot ${action.replaceAll("-", " ")}: ${explain(error)}`),
@@ -233,8 +237,14 @@ export class Reconciler {
   /** The first failure of each outage. Those that follow differ only in their details. */
   #logQuorum(name: string, { observed, quorumFailures }: Observation): void {
     const subject = `${name} quorum`;
-    if (observed.quorum !== undefined) this.#said.delete(subject);
-    if (quorumFailures.length > 0 && !this.#said.has(subject))
+    const nowMs = this.#platform.clock.monotonicMs();
+    if (observed.quorum !== undefined) {
+      this.#said.delete(subject);
+      this.#quietUntilMs.set(name, nowMs);
+    }
+    const quietUntilMs = this.#quietUntilMs.get(name) ?? nowMs + quietStartMs;
+    this.#quietUntilMs.set(name, quietUntilMs);
+    if (quorumFailures.length > 0 && nowMs >= quietUntilMs && !this.#said.has(subject))
       this.#sayOnce(subject, `${name} cannot read the members yet: ${quorumFailures.join("; ")}`);
   }
 

@@ -28,6 +28,7 @@ import { checkSurroundings } from "../machine/environment-checks.ts";
 import { withDetectedRuntime } from "../machine/cri-checks.ts";
 import { requireServed } from "../virtual-ip/link.ts";
 import { requireHoldable, requireUnused } from "../virtual-ip/validate.ts";
+import { givenAddress, joiningAddress, nextHistory, withoutAddress } from "./host-address.ts";
 import type { HostOptions } from "./host-options.ts";
 import { InstalledHost } from "./installed-host.ts";
 import { prepareRejoin } from "./rejoin.ts";
@@ -66,11 +67,14 @@ export async function outlineOf(
   { role, settings }: Pick<HostOptions, "role" | "settings">,
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<HostOutline> {
+  const name = nameOf(platform, settings);
+  return { role, name, address: givenAddress(settings) ?? (await detectAddress(platform)), settings };
+}
+
+function nameOf(platform: Platform, settings: Settings): string {
   const name = setting(settings, "name") || platform.os.hostname().toLowerCase();
   if (!isDnsName(name)) throw usageError(`the host name "${name}" is not a valid node name`, "pass --name");
-  const given = [setting(settings, "advertise-address"), setting(settings, "bind-address")];
-  const address = given.find((ip) => !["", "0.0.0.0", "::"].includes(ip)) ?? (await detectAddress(platform));
-  return { role, name, address, settings };
+  return name;
 }
 
 async function preflight(
@@ -103,12 +107,13 @@ async function joinCluster(
       "--join needs --token",
       `create one on a server with \`triarch token create --role ${options.role}\``,
     );
-  const { role, name, address } = await outlineOf(options, { platform });
+  const [role, name] = [options.role, nameOf(platform, options.settings)];
   const patience = { ...context, timeoutMs: contactTimeoutMs };
   const server = {
     apiUrl,
     caPem: await whenAvailable(platform, patience, () => discoverCa(apiUrl, token.caPin, undefined, { platform })),
   };
+  const address = givenAddress(options.settings) ?? (await joiningAddress(platform, apiUrl));
   const secret = platform.random.bytes(32).toString("hex");
   const apiNames = settingList(options.settings, "tls-san");
   const request: JoinRequest = {
@@ -192,7 +197,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
       remedy: `delete ${paths.root} and join again`,
     });
   }
-  const { given, requested } = await withoutAddress(host.platform, spec, options.settings);
+  const { given, requested, isConfirmed } = await withoutAddress(host.platform, spec, options.settings);
   const settings = mergeSettings({ ...spec.settings, name: spec.name }, given);
   const supervisor = new SupervisorClient(paths, { platform: host.platform });
   if ((await supervisor.status()) !== undefined)
@@ -213,10 +218,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   if (settings["virtual-ip"] !== spec.settings["virtual-ip"])
     await requireUnused(host.platform, { ...spec, settings }, paths.pki);
   if (settings["bind-address"] !== spec.settings["bind-address"]) requireServed({ ...spec, settings });
-  const addressHistory =
-    requested === undefined
-      ? spec.addressHistory
-      : { moves: 0, isLocal: false, former: [], ...spec.addressHistory, requested };
+  const addressHistory = nextHistory(spec.addressHistory, { requested, isConfirmed });
   const isNew =
     spec.store !== undefined &&
     spec.storeState === undefined &&
@@ -234,27 +236,6 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
     );
   }
   return host;
-}
-
-/**
- * A new address is not a setting but a move: the setting names the current address, which marks it as chosen, and
- * follows the move. A configuration file may still name an address that the host has left.
- */
-async function withoutAddress(
-  platform: Platform,
-  spec: HostSpec,
-  settings: Settings,
-): Promise<{ given: Settings; requested: string | undefined }> {
-  const isLeft = async (address: string) =>
-    spec.addressHistory?.former.includes(address) === true && !(await isOwnAddress(platform, address));
-  const { "advertise-address": advertised, "bind-address": bind, ...others } = settings;
-  const address = setting(settings, "advertise-address");
-  const rest = advertised === undefined ? others : { ...others, "advertise-address": address && spec.address };
-  const requested = address === "" || address === spec.address || (await isLeft(address)) ? undefined : address;
-  return {
-    given: bind === undefined || (await isLeft(String(bind))) ? rest : { ...rest, "bind-address": bind },
-    requested,
-  };
 }
 
 /** A restore may have dropped the agent's record. With its record intact, this changes nothing. */

@@ -2,6 +2,7 @@
 import { readTls, withHostChange } from "@triarch/host-files";
 import { setting } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
+import { checkAccidentalMove } from "../machine/accidental-move.ts";
 import { deviceOf, successorOf } from "../machine/address-candidates.ts";
 import { isOwnAddress, readNetworkState } from "../machine/checks.ts";
 import type { HostInstallation, Machine } from "../machine/machine.ts";
@@ -36,6 +37,8 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
     writeFiles: () => host.writeFiles(),
     network: {
       address: () => observeAddress(host),
+      addressProblems: () =>
+        checkAccidentalMove(host.spec, host.platform).map(({ detail, remedy }) => `${detail}; ${remedy}`),
       exchange: (own) => exchange.exchange(own),
       portState: () => port.state(),
       openPort: () => port.open(),
