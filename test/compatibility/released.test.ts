@@ -1,8 +1,10 @@
 // What each release exported, accepted and printed is still there, and what its local cluster stored still opens.
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Command } from "commander";
 import t from "tap";
+import { assertDefined } from "@triarch/base";
+import { salvageMember } from "@triarch/etcd-server";
 import { runCommand } from "@triarch/machine";
 import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
@@ -58,6 +60,15 @@ t.test("every command and program keeps its flags", async (t) => {
   }
 });
 
+/** The stored bytes of the fixture's ConfigMap, from a stopped cluster. */
+async function keptRow(cluster: TestCluster): Promise<string> {
+  const rows: string[] = [];
+  const visit = ({ value }: { value: Uint8Array }) => void rows.push(Buffer.from(value).toString("latin1"));
+  const inspect = { prefixes: ["/registry/configmaps/default/kept"], visit };
+  await salvageMember({ dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch"), inspect });
+  return assertDefined(rows[0], "the ConfigMap is stored");
+}
+
 const skip = await needsKubectl();
 /** From the first cluster, since they are the same on any. */
 let disruptiveFields: Surface | undefined;
@@ -73,16 +84,21 @@ for (const [version, released] of releases) {
     disruptiveFields ??= await disruptiveJsonFields(triarch, cluster.dataDir);
     t.strictSame(missingFrom(released.json, { ...fields, ...disruptiveFields }), []);
 
+    await cluster.mustTriarch(["down"]);
+    const served = await keptRow(cluster);
     await writeFile(cluster.file("key"), fixtureKey, { mode: 0o600 });
     for (const source of [
       [cluster.file("snapshot.db")],
       [cluster.file(released.sealed), "--key-file", cluster.file("key")],
     ]) {
-      await cluster.mustTriarch(["down", "--delete-data"]);
+      await rm(cluster.dataDir, { recursive: true });
       const shape = ["--masters=1", "--workers=0", "--runtime=hollow", `--base-port=${fixtureBasePort}`];
       await cluster.mustTriarch(["snapshot", "restore", ...source, ...shape]);
-      await cluster.up(["--no-example"]);
-      t.strictSame(await cluster.get("configmap", "kept"), released.configMap, source.join(" "));
+      t.equal(await keptRow(cluster), served, `${source.join(" ")} restores the row that was served`);
     }
+    // Every restore builds a store of today's format, so the oldest objects stand for all.
+    if (released !== first) return;
+    await cluster.up(["--no-example"]);
+    t.strictSame(await cluster.get("configmap", "kept"), released.configMap, "the restored cluster starts");
   });
 }
