@@ -99,6 +99,22 @@ await t.test("a subnet is routed directly only while it carries pod addresses", 
   await expect(t, "for the master too", master.tcp("10.244.1.2"), `a from ${hostIps.master}`);
 });
 
+await t.test("the tunnel accepts only the cluster's hosts", slow, async (t) => {
+  // The outsider builds the tunnel that a host would have, and sends a packet to the pod c.
+  await shell(
+    "outside",
+    `ip link add forged type vxlan id 98 remote ${hostIps.n3} dstport 4789 && ip link set forged up &&
+    ip route add 10.244.3.2 dev forged && ip neigh add 10.244.3.2 lladdr 0e:74:0a:01:02:0d dev forged`,
+  );
+  const dropped: Probe = async () => {
+    await shell("outside", "bash -c 'echo > /dev/udp/10.244.3.2/9'");
+    return String(/^ +[1-9]\d* +\d+ DROP/m.test(await shell("n3", "iptables -nvxL TRIARCH-TUNNEL")));
+  };
+  await expect(t, "its packets are dropped", dropped, "true");
+  t.match(await shell("n3", "iptables -S TRIARCH-TUNNEL"), new RegExp(`-s ${hostIps.n1}/32 -j RETURN`));
+  await shell("outside", "ip link del forged");
+});
+
 await t.test("a UDP flow follows an endpoint change", slow, async (t) => {
   await expect(t, "before", a.udp("10.96.0.80", 80), "c from");
   await setEndpoint(client, "web", "10.244.1.3");
