@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build, type BuildOptions, type OutputFile } from "esbuild";
 import { commandEntries, pageEntries, programEntries, testingEntry } from "./entries.ts";
-import { deferredDockerModules, lazyBuiltins, lazyLibraries, lazyUndici, pureLibraries } from "./plugins.ts";
+import { deferredModules, lazyBuiltins, lazyLibraries, lazyUndici, pureLibraries } from "./plugins.ts";
 
 /** Bundled CommonJS dependencies still call `require` for Node's modules. */
 const requireShim = `const require=process.getBuiltinModule("module").createRequire(import.meta.url);`;
@@ -65,7 +65,7 @@ function buildOptions(top: string, outdir: string) {
     define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
     external: ["level", "cpu-features", "*.node"],
     logOverride: { "ignored-bare-import": "error" },
-    plugins: [pureLibraries(top), deferredDockerModules, lazyBuiltins, lazyLibraries(top), lazyUndici(top)],
+    plugins: [pureLibraries(top), deferredModules, lazyBuiltins, lazyLibraries(top), lazyUndici(top)],
   } satisfies BuildOptions;
   return { common, programs };
 }

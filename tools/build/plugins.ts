@@ -18,23 +18,34 @@ export function pureLibraries(top: string): Plugin {
   };
 }
 
-/** dockerode loads SSH and gRPC stacks for two rarely used functions. This defers each until its first call. */
-export const deferredDockerModules: Plugin = {
-  name: "deferred-docker-modules",
+/** Imports of libraries that load a large stack for a function which we rarely or never call, by the importer's package. */
+const deferredImports: Readonly<Record<string, readonly string[]>> = {
+  dockerode: ["./session"],
+  "docker-modem": ["./ssh"],
+  "prom-client": ["./lib/cluster", "./lib/pushgateway", "./lib/summary"],
+};
+
+/** Defers each of those until its first call. */
+export const deferredModules: Plugin = {
+  name: "deferred-modules",
   setup(build) {
-    build.onResolve({ filter: /^\.\/(ssh|session)$/ }, ({ path, importer }) => {
-      if (!/node_modules\/(dockerode|docker-modem)\//.test(importer)) return undefined;
+    build.onResolve({ filter: /^\.\/(ssh|session|lib\/\w+)$/ }, ({ path, importer }) => {
+      const [, name = ""] = /.*node_modules\/([^/]+)\//.exec(importer) ?? [];
+      if (deferredImports[name]?.includes(path) !== true) return undefined;
       return { path: `${path}.js`, namespace: "deferred", pluginData: dirname(importer) };
     });
     build.onLoad({ filter: /./, namespace: "deferred" }, ({ path, pluginData }) => ({
-      contents: `module.exports = (...args) => require(${JSON.stringify(path)})(...args);`,
+      contents: `module.exports = function (...args) {
+        const loaded = require(${JSON.stringify(path)});
+        return new.target ? new loaded(...args) : loaded(...args);
+      };`,
       resolveDir: pluginData as string,
     }));
   },
 };
 
 /**
- * Most commands import these CommonJS libraries with a package of ours, and never call them. Each is evaluated when
+ * Most programs import these CommonJS libraries with another, and never call them. Each is evaluated when
  * one of its exports is first used.
  */
 export function lazyLibraries(top: string): Plugin {
@@ -50,8 +61,8 @@ export function lazyLibraries(top: string): Plugin {
   return {
     name: "lazy-libraries",
     setup(build) {
-      build.onResolve({ filter: /^(dockerode|fast-jwt|yaml)$/ }, ({ path, importer }) =>
-        importer.endsWith(".ts") ? { path, namespace: "lazy-library" } : undefined,
+      build.onResolve({ filter: /^(dockerode|fast-jwt|yaml|@opentelemetry\/api)$/ }, ({ path, namespace }) =>
+        namespace === "file" ? { path, namespace: "lazy-library" } : undefined,
       );
       build.onLoad({ filter: /./, namespace: "lazy-library" }, ({ path }) => ({
         contents: standIn(path),

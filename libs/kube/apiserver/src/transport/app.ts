@@ -32,10 +32,16 @@ export async function createApp(
   return app;
 }
 
+function noSchemas(): never {
+  throw new Error("a route of the API server has a schema");
+}
+
 function newApp(platform: Platform, tls: ServerTls | undefined, limits: TransportLimits): FastifyInstance {
   const common = {
     logger: false,
     exposeHeadRoutes: false,
+    // No route has a schema, and fastify's own compilers take long to load.
+    schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     routerOptions: { maxParamLength: 65_536 },
   };
   if (tls === undefined) {
