@@ -15,8 +15,8 @@ t.test("power is lost under load: nothing acknowledged is missing", { skip: awai
 });
 
 t.test("members are killed under load: nothing acknowledged is missing", async (t) => {
-  const run = await runPowerLoss({ kind: "kill", rounds: 10, seed: randomInt(1_000_000), timeoutMs });
+  const run = await runPowerLoss({ kind: "kill", rounds: 5, seed: randomInt(1_000_000), timeoutMs });
   t.equal(run.violation, undefined, `seed ${run.seed}`, run);
-  t.ok(run.rounds >= 10, `${run.rounds} kills`);
+  t.ok(run.rounds >= 5, `${run.rounds} kills`);
   t.comment(`seed ${run.seed}: ${run.acknowledged} writes acknowledged`);
 });

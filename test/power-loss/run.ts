@@ -83,7 +83,7 @@ async function superviseChild(kind: Options["kind"]): Promise<number> {
   const own = [process.execPath, ...process.argv.slice(1)];
   const [file = "", ...args] = kind === "kill" ? own : ["unshare", "--mount", "--propagation", "private", "--", ...own];
   // Members start often, and without a compile cache most of that time would be spent compiling.
-  const env = { ...process.env, [folderVariable]: folder, NODE_COMPILE_CACHE: join(folder, "compiled") };
+  const env = { NODE_COMPILE_CACHE: join(folder, "compiled"), ...process.env, [folderVariable]: folder };
   const child = spawn(file, args, { stdio: ["ignore", "inherit", "inherit", "ipc"], env });
   const pass = (name: NodeJS.Signals): void => void child.kill(name);
   process.on("SIGINT", pass).on("SIGTERM", pass).on("SIGHUP", pass);

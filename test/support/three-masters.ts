@@ -8,6 +8,7 @@ import { seededRng, systemClock } from "@triarch/base";
 import { createKubeClient, type BalancedKubeClient, type ClusterAccess } from "@triarch/client";
 import { createCa, issueCertificate } from "@triarch/pki";
 import { freePorts } from "@triarch/test-ports";
+import { ensureBuilt } from "../../tools/build/freshness.js";
 import { spawnUntilReady, temporaryFolder, type Served } from "./etcd/child.ts";
 import { EtcdConnection, rpcs } from "./etcd/rpc.ts";
 import { until } from "./until.ts";
@@ -36,6 +37,7 @@ export class ThreeMasters {
 
   /** Resolves when all three respond. They are stopped when the test ends. */
   static async start(t: Test): Promise<ThreeMasters> {
+    ensureBuilt();
     const folder = await temporaryFolder("masters");
     const ports = await freePorts(9);
     const nowMs = Date.now();

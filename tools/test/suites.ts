@@ -135,6 +135,7 @@ const namedSuites: readonly Suite[] = [
     name: "api",
     files: ["test/{api,clients,hostile,recorded}/**/*.test.ts"],
     exercises: [...programs, "apps/kubelet", notScheduling],
+    sharesProcess: true,
     budgetMinutes: 9,
   },
   {

@@ -2,7 +2,7 @@
 // file. The binding is live, so a support module that an earlier file has loaded sees the current test.
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { Test } from "tap";
+import { Test, type TestOpts } from "tap";
 import { fixturesOf } from "./protocol.ts";
 
 let current: Test | undefined;
@@ -10,12 +10,13 @@ export { current as default };
 
 /** Loads the file, and writes the TAP of its tests to stdout. @param file relative to the current folder */
 export function startFileTest(file: string, timeoutMs: number): Test {
-  const test = new Test({
+  const options: TestOpts = {
     name: file,
     timeout: timeoutMs,
     testdir: resolve(fixturesOf(file)),
     cb: () => import(pathToFileURL(file).href),
-  });
+  };
+  const test = new Test(options);
   current = test;
   test.on("data", (text: string) => process.stdout.write(text));
   test.runMain(() => undefined);
