@@ -7,4 +7,18 @@ export const containerFiles: readonly string[] = [
 ];
 
 /** They move much data, measure memory, start programs or wait for real time. */
-export const slowFiles: readonly string[] = [];
+export const slowFiles: readonly string[] = [
+  "apps/apiserver/test/{list-memory,masters,standalone}.test.ts",
+  "apps/controller-manager/test/{program,recorded,recorded-nodes,simulation}.test.ts",
+  "apps/kube-proxy/test/{lost-node,node-network,rules-in-kernel}.test.ts",
+  "apps/kubelet/test/{hollow-node,node-identity}.test.ts",
+  "apps/triarch/test/{envtest,wal-commands}.test.ts",
+  "libs/kube/apiserver/test/{large-objects,list-body,oversized-objects,slow-watchers,stalled-readers,work-limits}.test.ts",
+  "libs/ops/host-plan/test/simulation.test.ts",
+  "libs/store/etcd-grpc/test/{auth-cluster,etcd3,etcdctl-*,gateway-beside-etcd}.test.ts",
+  "libs/store/etcd-server/test/{backup-bucket,backup-destinations,backup-histories}.test.ts",
+  "libs/store/etcd-server/test/{cluster,lagging-member,long-writes,one-member,saved-index,snapshot-memory}.test.ts",
+  "libs/store/mvcc/test/{etcd-differential,long-writes}.test.ts",
+  "libs/store/raft-node/test/kill.test.ts",
+  "libs/store/wal/test/{damage,fuzz}.test.ts",
+];
