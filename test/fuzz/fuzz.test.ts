@@ -6,10 +6,17 @@ import { loadTargets } from "./load-targets.ts";
 import type { FuzzTarget } from "./target.ts";
 
 const seed = 1;
-const rounds = 4;
-/** A round of these costs ten times that of the others. */
-const slowTargets = ["api-yaml", "supervisor CSR"];
-const slowTargetRounds = 2;
+const roundsDefault = 4;
+/** Fewer where a round costs ten times as much, and more where later rounds reach further branches of the parser. */
+const roundsOf: Readonly<Record<string, number>> = {
+  "api-yaml": 2,
+  "supervisor CSR": 2,
+  "api-managed-fields": 10,
+  "spdy-frames": 16,
+  "etcd-gateway-json": 40,
+  "peer-payloads": 40,
+  "supervisor join": 40,
+};
 /** For the growth checks of random slices. Those that a target lists have the full size. */
 const repeatedBytesMax = 128 * 1024;
 /** For each target, so that a stall fails the target that has it. */
@@ -61,8 +68,8 @@ for (const target of await loadTargets()) {
     for (const input of target.seeds) await target.run(new Uint8Array(Buffer.from(input)));
     const fuzzer = new Fuzzer(target, seed);
     await fuzzer.start();
-    const count = slowTargets.includes(target.name) ? slowTargetRounds : rounds;
-    for (let round = 0; round < count; round++) await fuzzer.round(repeatedBytesMax);
+    const rounds = roundsOf[target.name] ?? roundsDefault;
+    for (let round = 0; round < rounds; round++) await fuzzer.round(repeatedBytesMax);
     t.strictSame(
       fuzzer.findings.map(({ description }) => description),
       [],

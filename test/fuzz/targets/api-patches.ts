@@ -57,6 +57,8 @@ export const targets: readonly FuzzTarget[] = [
     ...common,
     name: "api-strategic-patch",
     seeds: [
+      '{"metadata":{"labels":{"$patch":"replace","a":"b"}}}',
+
       inPod(
         '{"containers":[{"name":"c","$setElementOrder/env":[{"name":"B"}],"env":[{"name":"A","$patch":"delete"}]}]}',
       ),

@@ -33,6 +33,8 @@ export const targets: readonly FuzzTarget[] = [
       '.spec.template.spec.containers[?(@.name=="c")].env[0:1].name',
       "..a..a['a'].*",
       ".metadata.finalizers[-1]",
+      ".spec.template.spec.containers[?(@.name==true)]",
+      ".spec.template.spec.containers[?(@.name==80)]",
     ],
     dictionary: ["..", "[*]", "[?(@.", ")]", "\\.", " "],
     inputBytesMax: bodyBytesMax,
