@@ -42,8 +42,9 @@ export const releasedFaults: readonly PlantedFault[] = [
       edit("archive/src/controller/cluster-keys", "await readLedger(pki, nowMs, { platform: this.#platform })", "[]"),
     ],
     rounds: 1,
-    // A new schedule takes a snapshot, which may have the revocation.
-    scenario: /^(?!.*schedule).*revoke/m,
+    // A new schedule takes a snapshot, which may have the revocation. A removal revokes too, and may be found first.
+    // After a rotation of the CA, the kubeconfig is rejected anyway.
+    scenario: /^(?!.*(schedule|remove |rotate keys=ca)).*revoke/m,
     finding: /promise 8 .*accepts the kubeconfig/,
   },
   {
