@@ -6,7 +6,7 @@ import { readOptions } from "../../tools/test/options.ts";
 import type { Outcome } from "../../tools/test/outcome.ts";
 import { failAvoidableSkips } from "../../tools/test/requirements.ts";
 import { nextJob, splitIntoShards, type Job } from "../../tools/test/schedule.ts";
-import { containerFiles, slowFiles } from "../../tools/test/slow-files.ts";
+import { containerFiles, ownProcessFiles, slowFiles } from "../../tools/test/slow-files.ts";
 import { filesOf, suites, top } from "../../tools/test/suites.ts";
 
 function job(name: string, expectedSeconds: number, rest: Partial<Job> = {}): Job {
@@ -46,7 +46,9 @@ t.test("the quick tier needs no browser or Prometheus", async (t) => {
 });
 
 t.test("each glob of the slow files matches a file", async (t) => {
-  const unmatched = [...containerFiles, ...slowFiles].filter((glob) => globSync(glob, { cwd: top }).length === 0);
+  const unmatched = [...containerFiles, ...slowFiles, ...ownProcessFiles].filter(
+    (glob) => globSync(glob, { cwd: top }).length === 0,
+  );
   t.strictSame(unmatched, []);
 });
 

@@ -18,11 +18,11 @@ export async function runSteps(steps: readonly Step[], { cores, signal, onOutcom
   /** The shared processes that wait for the next file of their suite. */
   const idle = new Map<Suite, { readonly lane: string; readonly testProcess: TestProcess }>();
   const run = async (step: Step): Promise<void> => {
-    const { suite, lane } = step;
-    const testProcess = idle.get(suite)?.testProcess ?? processFor(suite);
-    idle.delete(suite);
+    const { suite, lane, sharesProcess } = step;
+    const testProcess = (sharesProcess ? idle.get(suite)?.testProcess : undefined) ?? processFor(step);
+    if (sharesProcess) idle.delete(suite);
     const outcome = await runStep(step, testProcess, signal);
-    const hasNext = suite.sharesProcess === true && waiting.values().some((other) => other.suite === suite);
+    const hasNext = sharesProcess && waiting.values().some((other) => other.suite === suite && other.sharesProcess);
     if (hasNext) idle.set(suite, { lane, testProcess });
     else await testProcess.close(signal);
     outcomes.push(outcome);

@@ -1,24 +1,31 @@
-// The tests of packages that the integration tier runs instead of `npm test`, as globs relative to the repository.
+// The tests of packages that do not run in `npm test` and in their package's process, as globs relative to the repository.
 
-/** They share the machine's container engine and its addresses. */
+/** In the integration tier. They share the machine's container engine and its addresses. */
 export const containerFiles: readonly string[] = [
   "apps/kubelet/test/{docker,containerd}-*.test.ts",
   "libs/node/runtime-docker/test/docker-runtime.test.ts",
 ];
 
-/** They move much data, measure memory, start programs or wait for real time. */
+/** In the integration tier. They move much data, measure memory, start programs or wait for real time. */
 export const slowFiles: readonly string[] = [
   "apps/apiserver/test/{list-memory,masters,standalone}.test.ts",
-  "apps/controller-manager/test/{program,recorded,recorded-nodes,simulation}.test.ts",
+  "apps/controller-manager/test/{node-failover,program,recorded,recorded-nodes,simulation}.test.ts",
   "apps/kube-proxy/test/{lost-node,node-network,rules-in-kernel}.test.ts",
-  "apps/kubelet/test/{hollow-node,node-identity}.test.ts",
+  "apps/kubelet/test/{hollow-node,node-identity,path-confinement}.test.ts",
   "apps/triarch/test/{envtest,wal-commands}.test.ts",
   "libs/kube/apiserver/test/{large-objects,list-body,oversized-objects,slow-watchers,stalled-readers,work-limits}.test.ts",
   "libs/ops/host-plan/test/simulation.test.ts",
   "libs/store/etcd-grpc/test/{auth-cluster,etcd3,etcdctl-*,gateway-beside-etcd}.test.ts",
   "libs/store/etcd-server/test/{backup-bucket,backup-destinations,backup-histories}.test.ts",
-  "libs/store/etcd-server/test/{cluster,lagging-member,long-writes,one-member,saved-index,snapshot-memory}.test.ts",
+  "libs/store/etcd-server/test/{cluster,lagging-member,long-writes,members,one-member,saved-index,snapshot-memory}.test.ts",
   "libs/store/mvcc/test/{etcd-differential,long-writes}.test.ts",
   "libs/store/raft-node/test/kill.test.ts",
+  "libs/store/raft/test/simulation.test.ts",
   "libs/store/wal/test/{damage,fuzz}.test.ts",
+];
+
+/** Of either tier. They replace their process, or measure all of its memory. */
+export const ownProcessFiles: readonly string[] = [
+  "libs/network/iptables/test/rule-set.test.ts",
+  "libs/store/etcd-server/test/snapshot-memory.test.ts",
 ];

@@ -7,11 +7,13 @@ import { runGroup } from "./process-group.ts";
 import { failAvoidableSkips, isCi } from "./requirements.ts";
 import { runTestFile } from "./run-test-file.ts";
 import type { Job } from "./schedule.ts";
+import { ownProcessFiles } from "./slow-files.ts";
 import { filesOf, top, type Suite } from "./suites.ts";
 import { TestProcess } from "./test-process.ts";
 
 export interface Step extends Job {
   readonly suite: Suite;
+  readonly sharesProcess: boolean;
 }
 
 const hasNetworks = canMakeNetworks();
@@ -21,6 +23,7 @@ export function stepsOf(suite: Suite): Step[] {
   return names.map((name) => ({
     name,
     suite,
+    sharesProcess: suite.sharesProcess === true && !ownProcessFiles.includes(name),
     cores: suite.hasOwnNetwork === true && !hasNetworks ? "all" : suite.cores,
     lane: suite.lane ?? (suite.sharesProcess === true ? suite.name : name),
     expectedSeconds: recordedSeconds(name) ?? (suite.folder ? 1 : (suite.budgetMinutes * 60) / names.length),
@@ -28,7 +31,7 @@ export function stepsOf(suite: Suite): Step[] {
 }
 
 /** It starts with the first file that it is given. */
-export function processFor({ folder = ".", sharesProcess = false, hasOwnNetwork = false }: Suite): TestProcess {
+export function processFor({ suite: { folder = ".", hasOwnNetwork = false }, sharesProcess }: Step): TestProcess {
   return new TestProcess({
     cwd: join(top, folder),
     isShared: sharesProcess,

@@ -2,8 +2,11 @@
 // file. The binding is live, so a support module that an earlier file has loaded sees the current test.
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { Test, type TestOpts } from "tap";
+import root, { Test, type TestOpts } from "tap";
 import { fixturesOf } from "./protocol.ts";
+
+// It runs no test, and its time limit would cover all files together.
+root.setTimeout(0);
 
 let current: Test | undefined;
 export { current as default };
