@@ -4,7 +4,20 @@ import { join } from "node:path";
 import { createWal, nodeWalDisk, openWal, WalError } from "../src/index.ts";
 import type { WalDisk, WalFile } from "../src/index.ts";
 import { FuzzDisk } from "./fuzz-disk.ts";
-import { create, editFile, entries, metadata, replayOf, segmentFiles, start, tempDir, usedEnd } from "./support.ts";
+import {
+  create,
+  editFile,
+  entries,
+  metadata,
+  replayOf,
+  segmentFiles,
+  start,
+  tempDir,
+  usedEnd,
+  restartEntries,
+} from "./support.ts";
+
+restartEntries();
 
 const segmentSizeBytes = 16 * 1024;
 const manyIds = Array.from({ length: 300 }, (_, i) => BigInt(i + 1));

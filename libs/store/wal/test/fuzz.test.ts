@@ -11,7 +11,9 @@ import { recordOverheadBytes, recordTypes, RecordWriter } from "../src/record.ts
 import { damage } from "./fuzz-damage.ts";
 import { FuzzDisk, type Files } from "./fuzz-disk.ts";
 import { randomLog, verdictOn, type FuzzLog } from "./fuzz-log.ts";
-import { entries, metadata } from "./support.ts";
+import { entries, metadata, restartEntries } from "./support.ts";
+
+restartEntries();
 
 const logs = 40;
 const damagesPerLog = 25;

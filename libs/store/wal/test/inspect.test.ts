@@ -2,7 +2,20 @@ import t from "tap";
 import { readFileSync } from "node:fs";
 import { nodeWalDisk, verifyWal, walRecords } from "../src/index.ts";
 import type { WalRecord } from "../src/index.ts";
-import { create, editFile, entries, metadata, replayOf, segmentFiles, start, tempDir, usedEnd } from "./support.ts";
+import {
+  create,
+  editFile,
+  entries,
+  metadata,
+  replayOf,
+  segmentFiles,
+  start,
+  tempDir,
+  usedEnd,
+  restartEntries,
+} from "./support.ts";
+
+restartEntries();
 
 async function recordsIn(dir: string, fromIndex?: number): Promise<WalRecord[]> {
   const records: WalRecord[] = [];

@@ -3,7 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nodeWalDisk, openWal, WalError } from "../src/index.ts";
-import { create, entries, metadata, replayOf, segmentFiles, tempDir } from "./support.ts";
+import { create, entries, metadata, replayOf, segmentFiles, tempDir, restartEntries } from "./support.ts";
+
+restartEntries();
 
 // Tests on file systems that are really full or read-only: small in-memory ones mounted for the test.
 

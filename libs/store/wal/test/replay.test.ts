@@ -3,7 +3,9 @@ import { readdirSync } from "node:fs";
 import type { Entry } from "@triarch/raft";
 import { nodeWalDisk, openWal, walExists } from "../src/index.ts";
 import type { CatchUpBounds } from "../src/index.ts";
-import { create, entries, metadata, replayOf, segmentFiles, start, tempDir } from "./support.ts";
+import { create, entries, metadata, replayOf, segmentFiles, start, tempDir, restartEntries } from "./support.ts";
+
+restartEntries();
 
 t.test("an empty log reports its starting position", async (t) => {
   const dir = tempDir(t);

@@ -20,7 +20,13 @@ export function tempDir(t: { teardown(run: () => void): void }): string {
   return dir;
 }
 
-const rng = seededRng(7);
+const seed = 7;
+let rng = seededRng(seed);
+
+/** Each test file calls this first, so that its entries do not depend on the files that ran before it. */
+export function restartEntries(): void {
+  rng = seededRng(seed);
+}
 
 /** Entries `first..last` of a term, with random data of up to `bytes` bytes. */
 export function entries(first: number, last: number, term = 2, bytes = 300): Entry[] {

@@ -3,7 +3,9 @@
 import t from "tap";
 import { nodeWalDisk, openWal } from "../src/index.ts";
 import type { WalDisk, WalFile } from "../src/index.ts";
-import { create, entries, metadata, tempDir } from "./support.ts";
+import { create, entries, metadata, tempDir, restartEntries } from "./support.ts";
+
+restartEntries();
 
 interface RecordingDisk {
   readonly disk: WalDisk;
