@@ -1,5 +1,5 @@
 // A server or an agent of a test, driven only through the command line and kubectl.
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clusterPaths } from "@triarch/host-files";
@@ -138,8 +138,14 @@ export class TestHost {
   async destroy(): Promise<void> {
     await this.crash();
     this.#resident.close();
-    await this.try("down", "--data-dir", this.dataDir);
+    if (await this.#mayHaveContainers()) await this.try("down", "--data-dir", this.dataDir);
     await rm(this.folder, { recursive: true, force: true });
     await forgetCluster(top, this.dataDir);
+  }
+
+  /** A hollow host leaves nothing but its processes and its folder. */
+  async #mayHaveContainers(): Promise<boolean> {
+    const spec = await readFile(join(this.dataDir, "host.json"), "utf8").catch(() => undefined);
+    return spec !== undefined && !/"runtime": *"hollow"/.test(spec);
   }
 }

@@ -35,6 +35,13 @@ t.test("the schedule respects lanes and cores", async (t) => {
   t.equal(nextJob([alone], [], 1), alone);
 });
 
+t.test("a light job only fills what no heavier one can use", async (t) => {
+  const [heavy, light] = [job("heavy", 1, { cores: 0.8 }), job("light", 9, { cores: 0.4 })];
+  const other = job("other", 1, { cores: 0.8 });
+  t.equal(nextJob([light, heavy], [other], 2), heavy);
+  t.equal(nextJob([light, heavy], [other, other], 2), light);
+});
+
 t.test("a lane whose process is waiting continues before another starts", async (t) => {
   const [short, long] = [job("short", 1), job("long", 9)];
   t.equal(nextJob([long, short], [], 2, new Set(["short"])), short);

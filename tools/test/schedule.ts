@@ -11,9 +11,10 @@ export interface Job {
 const roundingError = 1e-9;
 
 /**
- * Chooses from the free lane with the most work left. Jobs that need the whole machine come last.
+ * Chooses among the jobs that fit: those that reserve most, since lighter ones can fill the gaps, and of those the lane
+ * with the most work left. Jobs that need the whole machine come last.
  *
- * @param openLanes have a process that waits for their next job, so they come first
+ * @param openLanes have a process that waits for their next job, so they come before their equals
  * @returns undefined if a running job must finish first, or none is waiting
  */
 export function nextJob<T extends Job>(
@@ -23,14 +24,23 @@ export function nextJob<T extends Job>(
   openLanes: ReadonlySet<string> = new Set(),
 ): T | undefined {
   const sharing = waiting.filter((job) => job.cores !== "all");
-  const candidates = sharing.length > 0 ? sharing : waiting;
-  const free = candidates.filter(({ lane }) => !running.some((job) => job.lane === lane));
-  const open = free.filter(({ lane }) => openLanes.has(lane));
-  const lanes = [...Map.groupBy(longestFirst(open.length > 0 ? open : free), ({ lane }) => lane).values()];
-  const next = lanes.sort((left, right) => secondsOf(right) - secondsOf(left))[0]?.[0];
-  if (next === undefined || running.length === 0) return next;
-  const reserved = [...running, next].reduce((sum, job) => sum + (job.cores === "all" ? Infinity : job.cores), 0);
-  return reserved <= cores + roundingError ? next : undefined;
+  const freeCores = cores - running.reduce((sum, job) => sum + coresOf(job), 0) + roundingError;
+  const fits = (job: Job): boolean => coresOf(job) <= freeCores && !running.some(({ lane }) => lane === job.lane);
+  const fitting = (sharing.length > 0 ? sharing : waiting).filter((job) => running.length === 0 || fits(job));
+  const most = Math.max(...fitting.map(coresOf));
+  const heaviest = fitting.filter((job) => coresOf(job) === most);
+  const open = heaviest.filter(({ lane }) => openLanes.has(lane));
+  const lanes = [...Map.groupBy(byName(open.length > 0 ? open : heaviest), ({ lane }) => lane).values()];
+  return lanes.sort((left, right) => secondsOf(right) - secondsOf(left))[0]?.[0];
+}
+
+/** Files that share a process then run in the same order, whatever their recorded durations. */
+function byName<T extends Job>(jobs: readonly T[]): T[] {
+  return jobs.toSorted((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+function coresOf({ cores }: Job): number {
+  return cores === "all" ? Infinity : cores;
 }
 
 /** Splits jobs into `count` shards of about equal duration. The same jobs always give the same shards. */

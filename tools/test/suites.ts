@@ -42,6 +42,12 @@ export interface Suite {
   readonly input?: "allSources";
 }
 
+/**
+ * Two cores take two clusters and one light file. A third cluster finishes nothing sooner: each server then runs for
+ * longer, and uses CPU while it waits.
+ */
+const [clusterCores, lightCores] = [0.8, 0.4];
+
 const [containerTests, slowTests] = [containerFiles, slowFiles].map((globs) => globSync(globs, { cwd: top }));
 
 function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suite[] {
@@ -50,14 +56,14 @@ function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suit
   const common = { folder, budgetMinutes: 3, timeoutMinutes: 4, requires: ["packages"], sharesProcess: true } as const;
   const all = [`${folder}/test/**/*.test.ts`];
   const later: Suite[] = [
-    { ...common, name: `slow ${name}`, tier: "integration", files: slow, cores: 0.6 },
+    { ...common, name: `slow ${name}`, tier: "integration", files: slow, cores: lightCores },
     {
       ...common,
       name: `containers ${name}`,
       tier: "integration",
       files: containers,
       requires: ["packages", "docker"],
-      cores: 0.2,
+      cores: lightCores,
       lane: "containers",
     },
   ];
@@ -78,7 +84,12 @@ const guides = ["docs/**/*", "README.md"];
 /** Two packages have a `tsc`. The other is there for its API. */
 const tsc = "node_modules/typescript-native/bin/tsc --noEmit";
 const check = { tier: "quick", files: [], requires: [], budgetMinutes: 4, timeoutMinutes: 10, cores: 1 } as const;
-const integration = { tier: "integration", requires: ["packages", "clients"], timeoutMinutes: 9, cores: 0.6 } as const;
+const integration = {
+  tier: "integration",
+  requires: ["packages", "clients"],
+  timeoutMinutes: 9,
+  cores: clusterCores,
+} as const;
 const withContainers = { requires: ["packages", "clients", "docker"], lane: "containers" } as const;
 const long = {
   tier: "long",
@@ -110,7 +121,7 @@ const namedSuites: readonly Suite[] = [
     exercises: everything,
     budgetMinutes: 4,
     timeoutMinutes: 9,
-    cores: 0.8,
+    cores: clusterCores,
   },
 
   {
@@ -136,15 +147,25 @@ const namedSuites: readonly Suite[] = [
     files: ["test/{api,clients,hostile,recorded}/**/*.test.ts"],
     exercises: [...programs, "apps/kubelet", notScheduling],
     sharesProcess: true,
+    cores: lightCores,
     budgetMinutes: 9,
   },
   {
     ...integration,
-    name: "failover",
-    files: ["test/{chaos,failover,power-loss}/*.test.ts"],
+    name: "chaos",
+    files: ["test/{chaos,power-loss}/*.test.ts"],
     exercises: [...programs, notScheduling],
-    budgetMinutes: 4,
+    budgetMinutes: 3,
     hasOwnNetwork: true,
+  },
+  // No request may fail, and a client repeats one that waits for 150 ms. Their load fills two cores anyway.
+  {
+    ...integration,
+    name: "failover",
+    files: ["test/failover/*.test.ts"],
+    exercises: [...programs, notScheduling],
+    budgetMinutes: 2,
+    cores: "all",
   },
   // Its files share the ports that the fixtures were recorded with.
   {
@@ -181,6 +202,7 @@ const namedSuites: readonly Suite[] = [
     reads: guides,
     budgetMinutes: 9,
     timeoutMinutes: 20,
+    cores: clusterCores + lightCores,
   },
   // Mostly waits for leases to expire.
   {
