@@ -42,10 +42,7 @@ export interface Suite {
   readonly input?: "allSources";
 }
 
-/**
- * Two cores take two clusters and one light file. A third cluster finishes nothing sooner: each server then runs for
- * longer, and uses CPU while it waits.
- */
+/** Two cores take two clusters and one light file. With more, each server runs for longer, and uses CPU while it waits. */
 const [clusterCores, lightCores] = [0.8, 0.4];
 
 const [containerTests, slowTests] = [containerFiles, slowFiles].map((globs) => globSync(globs, { cwd: top }));
