@@ -1,0 +1,107 @@
+// A machine's files. `disk/root` is a copy of its image without /usr, so the engines and the store get a real file system,
+// and a test can read it while the machine is off. /usr is an overlay, whose changes are in `disk/usr`.
+import { randomBytes } from "node:crypto";
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import { runCommand } from "@triarch/machine";
+import { gateway, networkFiles } from "./networks.ts";
+import type { Router } from "./router.ts";
+
+export const home = "/root";
+const copyTimeoutMs = 300_000;
+/** They would act on the outer machine's kernel or disks, or have no use here. */
+const maskedUnits = [
+  "apparmor.service",
+  "apt-daily.timer",
+  "apt-daily-upgrade.timer",
+  "console-getty.service",
+  "fstrim.timer",
+  "ldconfig.service",
+  "proc-sys-fs-binfmt_misc.automount",
+  "systemd-binfmt.service",
+  "systemd-modules-load.service",
+];
+
+export interface Identity {
+  readonly name: string;
+  readonly address: string;
+  /** Unique in the lab, even if a name or an address is used again. */
+  readonly number: number;
+}
+
+export class Disk {
+  readonly folder: string;
+  readonly image: string;
+  readonly #router: Router;
+
+  constructor(router: Router, { folder, image }: { readonly folder: string; readonly image: string }) {
+    this.#router = router;
+    this.folder = folder;
+    this.image = image;
+  }
+
+  async format({ name, address, number }: Identity): Promise<void> {
+    const { network } = this.#router;
+    const root = this.#hostPath("/");
+    const copy = `mkdir -p "$2/usr" "$2/../usr"
+      find "$1" -mindepth 1 -maxdepth 1 ! -name usr -exec cp -at "$2" {} +
+      rm -f "$2/etc/resolv.conf"
+      for unit in ${maskedUnits.join(" ")}; do ln -sf /dev/null "$2/etc/systemd/system/$unit"; done`;
+    await this.#router.run(copy, this.image, root);
+    const wanted = ["systemd-networkd.service", "network-online.target", ...(network === "vpn" ? ["vpn.service"] : [])];
+    const files = {
+      "/etc/hostname": `${name}\n`,
+      "/etc/hosts": `127.0.0.1 localhost\n127.0.1.1 ${name}\n`,
+      "/etc/machine-id": `${randomBytes(16).toString("hex")}\n`,
+      "/etc/resolv.conf": `nameserver ${gateway}\n`,
+      "/etc/systemd/system/multi-user.target.d/lab.conf": `[Unit]\nWants=${wanted.join(" ")}\n`,
+      "/etc/systemd/system/network-online.target.d/lab.conf": "[Unit]\nWants=systemd-networkd-wait-online.service\n",
+      ...networkFiles(network, address, number),
+    };
+    for (const [path, content] of Object.entries(files)) await this.write(path, content, 0o644);
+  }
+
+  /** Where the test finds a file outside /usr, /run and /tmp. It must not lead through an absolute symbolic link. */
+  path(path: string): string {
+    return this.#router.path(this.#hostPath(path));
+  }
+
+  async write(path: string, content: string, mode = 0o600): Promise<void> {
+    await mkdir(dirname(this.path(path)), { recursive: true });
+    await writeFile(this.path(path), content, { mode });
+  }
+
+  /** A small file system of its own, which can really be full. It survives reboots, and is no part of a saved image. */
+  async addVolume(path: string, size: string): Promise<void> {
+    await this.#router.run(
+      'mkdir -p "$1"; mount -t tmpfs -o "size=$2,mode=700" volume "$1"',
+      this.#hostPath(path),
+      size,
+    );
+  }
+
+  /** A file or folder of the outer machine appears at `path`, read-only. */
+  async share(source: string, path: string): Promise<void> {
+    const script = `if [ -d "$1" ]; then mkdir -p "$2"; else install -D /dev/null "$2"; fi; mount --bind -o ro "$1" "$2"`;
+    await this.#router.run(script, source, this.#hostPath(path));
+  }
+
+  /** The machine must be off or frozen. */
+  saveImage(): Promise<void> {
+    return this.#withoutMounts("rm -rf saved; cp -a disk saved");
+  }
+
+  /** The machine must be off. Files keep their inodes where they can, as on a disk that a hypervisor reverts. */
+  revert(): Promise<void> {
+    return this.#withoutMounts("rsync -aHX --inplace --delete --checksum saved/ disk/");
+  }
+
+  /** The volumes and the shared files are mounted only in the router's namespace. */
+  async #withoutMounts(script: string): Promise<void> {
+    await runCommand("sh", ["-ec", script], { cwd: this.folder, timeoutMs: copyTimeoutMs });
+  }
+
+  #hostPath(path: string): string {
+    return join(this.folder, "disk/root", resolve(home, path));
+  }
+}

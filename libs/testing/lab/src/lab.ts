@@ -1,0 +1,115 @@
+// A router and its machines. Nothing connects them to the outer machine's network, and they end with this process.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { assert, assertDefined } from "@triarch/base";
+import { hasCommand } from "@triarch/machine";
+import { Cgroup, ownCgroupFolder } from "./cgroup.ts";
+import { Disk } from "./disk.ts";
+import { imageWith, type Software } from "./images.ts";
+import { LabMachine } from "./machine.ts";
+import type { Network } from "./networks.ts";
+import { Router } from "./router.ts";
+import { scriptFile } from "./scripts.ts";
+
+export interface LabOptions {
+  readonly network?: Network;
+  /** This process reaches the machines itself. It must have a new network namespace. */
+  readonly isRouter?: boolean;
+}
+
+export interface MachineShape extends Software {
+  readonly name: string;
+  /** In `privateRange`. */
+  readonly address: string;
+  /** Runs before the first boot. */
+  readonly prepare?: (disk: Disk) => Promise<void>;
+}
+
+/** The tunnel of the network `vpn` has to pass, as its installer would arrange. */
+const tunnelRules = {
+  none: "",
+  ufw: "ufw allow 4789/udp",
+  firewalld: "firewall-cmd --add-port=4789/udp; firewall-cmd --runtime-to-permanent",
+};
+
+/** @returns false, or the reason why a test with a lab is skipped */
+export async function needsLab(): Promise<string | false> {
+  if (process.platform !== "linux" || process.getuid?.() !== 0) return "the lab needs root on Linux";
+  if (ownCgroupFolder() === undefined) return "the lab needs a writable cgroup2 mount";
+  for (const program of ["mmdebstrap", "rsync", "ip", "dpkg-deb"])
+    if (!(await hasCommand(program))) return `the lab needs ${program}`;
+  return false;
+}
+
+export class Lab implements AsyncDisposable {
+  readonly router: Router;
+  /** For the test's own files too. It is removed with the lab. */
+  readonly folder: string;
+  /** It may be repeated. */
+  readonly destroy: () => Promise<void>;
+  readonly machines: LabMachine[] = [];
+  readonly #cgroup: Cgroup;
+  #count = 0;
+
+  private constructor(router: Router, folder: string, cgroup: Cgroup, destroy: () => Promise<void>) {
+    this.router = router;
+    this.folder = folder;
+    this.#cgroup = cgroup;
+    this.destroy = destroy;
+  }
+
+  static async create({ network = "subnet", isRouter = false }: LabOptions = {}): Promise<Lab> {
+    // /tmp may be in memory.
+    const folder = await mkdtemp("/var/tmp/triarch-lab-");
+    const cgroup = new Cgroup(assertDefined(ownCgroupFolder(), "cgroup2 is mounted")).child(basename(folder));
+    await cgroup.create();
+    const destroy = startCleaner(cgroup, folder);
+    try {
+      return new Lab(
+        await Router.start(cgroup.child("router"), { network, isHere: isRouter }),
+        folder,
+        cgroup,
+        destroy,
+      );
+    } catch (error) {
+      await destroy();
+      throw error;
+    }
+  }
+
+  /** @returns it when it has booted */
+  async addMachine({ name, address, prepare, ...software }: MachineShape): Promise<LabMachine> {
+    const { router } = this;
+    const identity = { name, address, number: ++this.#count };
+    const id = `${identity.number}-${name}`;
+    const disk = new Disk(router, { folder: join(this.folder, id), image: await imageWith(software) });
+    await disk.format(identity);
+    await prepare?.(disk);
+    const machine = new LabMachine(identity, { router, disk, cgroup: this.#cgroup.child(id) });
+    this.machines.push(machine);
+    await machine.powerOn();
+    if (router.network === "vpn") await machine.run(tunnelRules[software.firewall ?? "none"]);
+    return machine;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.destroy();
+  }
+}
+
+/** It has its own session and environment, so that it outlives whatever kills the test. @returns what sets it off */
+function startCleaner(cgroup: Cgroup, folder: string): () => Promise<void> {
+  const cleaner = spawn(scriptFile("clean-up"), [cgroup.folder, folder], {
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+    env: { PATH: process.env["PATH"] },
+  });
+  const ended = once(cleaner, "exit");
+  return async () => {
+    cleaner.stdin.end();
+    await ended;
+    assert(cleaner.exitCode === 0, `${cgroup.folder} and ${folder} are removed`);
+  };
+}

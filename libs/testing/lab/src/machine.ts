@@ -1,0 +1,183 @@
+// A machine boots systemd in namespaces of its own. Each boot has new ones, with a new boot id and an uptime from zero.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { uptime } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "@triarch/base";
+import { tryCommand, type CommandOptions, type CommandResult } from "@triarch/machine";
+import type { Cgroup } from "./cgroup.ts";
+import { home, type Disk, type Identity } from "./disk.ts";
+import { firstLineOf } from "./first-line.ts";
+import { Links } from "./links.ts";
+import { publicAddressOf } from "./networks.ts";
+import type { Router } from "./router.ts";
+import { scriptFile } from "./scripts.ts";
+
+const commandTimeoutMs = 600_000;
+const bootTimeoutMs = 180_000;
+const pollMs = 50;
+/** Namespaces do not confine these. */
+const confined = ["setpriv", "--bounding-set=-sys_time,-sys_module,-sys_rawio,-mac_admin,-audit_control,-syslog"];
+const environment = [`HOME=${home}`, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/opt/bin", "LANG=C.UTF-8"];
+
+interface Boot {
+  /** Of systemd, outside the machine. */
+  readonly pid: string;
+  readonly ended: Promise<unknown>;
+}
+
+export class LabMachine {
+  readonly name: string;
+  /** The private one. */
+  readonly address: string;
+  readonly publicAddress: string;
+  readonly disk: Disk;
+  readonly cgroup: Cgroup;
+  readonly #router: Router;
+  readonly #links: Links;
+  #boot: Boot | undefined;
+  #isConnected = true;
+
+  constructor(identity: Identity, { router, disk, cgroup }: { router: Router; disk: Disk; cgroup: Cgroup }) {
+    this.name = identity.name;
+    this.address = identity.address;
+    this.publicAddress = publicAddressOf(identity.address);
+    this.disk = disk;
+    this.cgroup = cgroup;
+    this.#router = router;
+    this.#links = new Links(router, identity);
+  }
+
+  get isOn(): boolean {
+    return this.#boot !== undefined;
+  }
+
+  /** The command prefix that runs a program as root in its home folder, until the next boot. Variables may follow it. */
+  get enter(): string[] {
+    if (this.#boot === undefined) return ["sh", "-c", 'echo "$0 is off" >&2; exit 255', this.name];
+    const namespaces = ["nsenter", `--target=${this.#boot.pid}`, "--all"];
+    const session = ["/usr/bin/env", "-i", `--chdir=${home}`, ...environment];
+    return [...this.cgroup.child("init.scope").enter, ...confined, ...namespaces, ...session];
+  }
+
+  /** Runs a bash script, which stops at the first command that fails. */
+  attempt(script: string, { env = {}, ...options }: Omit<CommandOptions, "cwd"> = {}): Promise<CommandResult> {
+    const { timeoutMs = commandTimeoutMs } = options;
+    const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+    // Killing nsenter would leave the script running.
+    const shell = [
+      "timeout",
+      "--verbose",
+      "--signal=KILL",
+      `${timeoutMs / 1000}`,
+      "bash",
+      "-euo",
+      "pipefail",
+      "-c",
+      script,
+    ];
+    return tryCommand("env", [...this.enter, ...variables, ...shell], { ...options, timeoutMs: 2 * timeoutMs });
+  }
+
+  /** @returns its standard output. @throws Error with both streams unless it exits with 0 */
+  async run(script: string, options: Omit<CommandOptions, "cwd"> = {}): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.attempt(script, options);
+    if (exitCode !== 0) throw new Error(`${this.name}: \`${script}\` exited with ${exitCode}:\n${stdout}${stderr}`);
+    return stdout.trim();
+  }
+
+  /** Returns at multi-user.target, for which triarch's units do not have to be ready. */
+  async powerOn(): Promise<void> {
+    assert(!this.isOn, `${this.name} is off`);
+    await this.cgroup.create();
+    const clocks = [`--boottime=-${Math.floor(uptime())}`, `--monotonic=-${process.hrtime()[0]}`];
+    const unshare = [
+      "unshare",
+      "--mount",
+      "--net",
+      "--pid",
+      "--uts",
+      "--ipc",
+      "--cgroup",
+      "--time",
+      "--fork",
+      ...clocks,
+    ];
+    const boot = [scriptFile("boot"), this.disk.folder, this.disk.image];
+    const child = spawn("env", [...this.#router.enterMounts, ...this.cgroup.enter, ...unshare, ...confined, ...boot]);
+    const ended = once(child, "exit");
+    const pid = await firstLineOf(child, this.name);
+    child.stderr.pipe(process.stderr, { end: false });
+    await this.#links.create(pid);
+    if (this.#isConnected) await this.#links.connect();
+    child.stdin.end("\n");
+    // Until systemd listens, the namespaces may still have the outer machine's root.
+    const marks = ["run/boot_id", "run/systemd/private"].map((file) => `/proc/${pid}/root/${file}`);
+    for (let waitedMs = 0; !marks.every((file) => existsSync(file)); waitedMs += pollMs) {
+      assert(child.exitCode === null && waitedMs < bootTimeoutMs, `systemd starts on ${this.name}`);
+      await delay(pollMs);
+    }
+    this.#boot = { pid, ended };
+    await this.run("until systemctl -q is-active multi-user.target; do sleep 0.2; done", { timeoutMs: bootTimeoutMs });
+  }
+
+  /** No peer learns of it. Unlike a real one, it loses no unsynced data. It may be repeated. */
+  async cutPower(): Promise<void> {
+    if (!this.isOn) return;
+    this.#boot = undefined;
+    await this.cgroup.freeze();
+    await this.#links.remove();
+    await this.cgroup.empty();
+  }
+
+  /** In order, as `systemctl poweroff` does. */
+  async shutDown(): Promise<void> {
+    const ended = this.#boot?.ended;
+    // The shutdown may end this command.
+    const { stderr } = await this.attempt("systemctl poweroff");
+    const outcome = await Promise.race([ended, delay(bootTimeoutMs, "late", { ref: false })]);
+    if (outcome === "late") throw new Error(`${this.name} has not shut down. ${stderr}`);
+    await this.cutPower();
+  }
+
+  async reboot(): Promise<void> {
+    await this.shutDown();
+    await this.powerOn();
+  }
+
+  /** As a hypervisor does: not even its kernel responds. Its clocks keep running. */
+  async pause(): Promise<void> {
+    await this.cgroup.freeze();
+    await this.#links.disconnect({ keepsCarrier: true });
+  }
+
+  async resume(): Promise<void> {
+    if (this.#isConnected) await this.#links.connect();
+    await this.cgroup.thaw();
+  }
+
+  /** Both cables. With `keepsCarrier`, the fault is further away, and the machine does not notice it. */
+  async unplug({ keepsCarrier = false } = {}): Promise<void> {
+    this.#isConnected = false;
+    if (this.isOn) await this.#links.disconnect({ keepsCarrier });
+  }
+
+  async plug(): Promise<void> {
+    this.#isConnected = true;
+    if (this.isOn) await this.#links.connect();
+  }
+
+  /** Of its disk at one moment. It replaces the previous image. */
+  async saveImage(): Promise<void> {
+    await this.cgroup.freeze();
+    await this.disk.saveImage().finally(() => this.cgroup.thaw());
+  }
+
+  /** Cuts the power, and boots the saved image. */
+  async revert(): Promise<void> {
+    await this.cutPower();
+    await this.disk.revert();
+    await this.powerOn();
+  }
+}

@@ -1,0 +1,104 @@
+// The networks between a lab's machines, as commands for the router and files for systemd-networkd. Every machine has a
+// private address, and a public one on eth1. The router has no route to pods, and none out of the lab.
+//
+//   subnet   eth0 is in one subnet with the others, and has the default route
+//   routed   eth0 has a /32 address and a small MTU, and reaches only the router, as in many clouds
+//   vpn      vpn0 is a tunnel over the public network. It comes late in the boot, and is gone while vpn.service is stopped
+export type Network = "subnet" | "routed" | "vpn";
+
+/** Ranges for documentation. */
+const [privatePrefix, publicPrefix] = ["192.0.2", "203.0.113"];
+export const privateRange = `${privatePrefix}.0/24`;
+export const gateway = `${privatePrefix}.1`;
+export const publicGateway = `${publicPrefix}.1`;
+const smallMtu = 1280;
+const tunnel = `mtu ${smallMtu} type vxlan id 99 dstport 4789`;
+const vpnDelaySeconds = 3;
+
+/** The router's bridge for each interface of a machine. */
+export function bridgesOf(network: Network): Readonly<Record<string, string>> {
+  return network === "vpn" ? { eth1: "public" } : { eth0: "private", eth1: "public" };
+}
+
+export function publicAddressOf(privateAddress: string): string {
+  return privateAddress.replace(privatePrefix, publicPrefix);
+}
+
+/** It survives a reboot, as that of a network card does. */
+export function macAddressOf(machineNumber: number, link: string): string {
+  const bytes = [2, 0, 0, Number(link.at(-1)), machineNumber >> 8, machineNumber & 0xff];
+  return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(":");
+}
+
+export function routerScript(network: Network): string {
+  const privateLink = {
+    subnet: "type bridge",
+    routed: `mtu ${smallMtu} type bridge`,
+    vpn: `${tunnel} local ${publicGateway}`,
+  }[network];
+  // Without an address of its own, a bridge changes it whenever a machine comes or goes.
+  return `sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.default.send_redirects=0
+    ip link set lo up
+    ip link add name public address 02:00:00:01:00:00 type bridge
+    ip address add ${publicGateway}/24 dev public
+    ip link set dev public up
+    ip link add name private address 02:00:00:00:00:00 ${privateLink}
+    ip address add ${gateway}/24 dev private
+    ip link set dev private up`;
+}
+
+/** The router's commands after a machine's link has been added to a bridge. */
+export function portScript(
+  network: Network,
+  { port, bridge, address }: { port: string; bridge: string; address: string },
+): string {
+  if (network === "vpn") return `bridge fdb append 00:00:00:00:00:00 dev private dst ${publicAddressOf(address)}`;
+  if (network === "routed" && bridge === "private")
+    return `ip link set dev ${port} mtu ${smallMtu}; bridge link set dev ${port} isolated on`;
+  return "";
+}
+
+/** By path in the machine. */
+export function networkFiles(network: Network, address: string, machineNumber: number): Record<string, string> {
+  const publicLink = networkdFile(
+    "eth1",
+    `Address=${publicAddressOf(address)}/24\n[Route]\nGateway=${publicGateway}\nMetric=100`,
+  );
+  switch (network) {
+    case "subnet":
+      return { ...publicLink, ...networkdFile("eth0", `Address=${address}/24\nGateway=${gateway}`) };
+    case "routed": {
+      const route = `[Route]\nDestination=${privateRange}\nGateway=${gateway}\nGatewayOnLink=yes`;
+      return {
+        ...publicLink,
+        ...networkdFile("eth0", `Address=${address}/32\n${route}\n[Link]\nMTUBytes=${smallMtu}`),
+      };
+    }
+    case "vpn":
+      return { ...publicLink, "/etc/systemd/system/vpn.service": vpnUnit(address, machineNumber) };
+  }
+}
+
+function networkdFile(link: string, settings: string): Record<string, string> {
+  const content = `[Match]\nName=${link}\n[Network]\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n${settings}\n`;
+  return { [`/etc/systemd/network/${link}.network`]: content };
+}
+
+/** Like Tailscale's, it is no part of network-online.target. */
+function vpnUnit(address: string, machineNumber: number): string {
+  return `[Unit]
+After=network-online.target
+Wants=network-online.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=sleep ${vpnDelaySeconds}
+ExecStart=ip link add vpn0 address ${macAddressOf(machineNumber, "vpn0")} ${tunnel} remote ${publicGateway}
+ExecStart=ip address add ${address}/32 dev vpn0
+ExecStart=ip link set vpn0 up
+ExecStart=ip route add ${privateRange} via ${gateway} dev vpn0 onlink
+ExecStop=ip link delete vpn0
+[Install]
+WantedBy=multi-user.target
+`;
+}
