@@ -4,6 +4,8 @@ import type { Platform } from "@triarch/platform";
 
 /** Where the driver does not say. Few have a longer default. */
 const timeoutSecondsDefault = 60;
+/** WDIOF_MAGICCLOSE. Without it, the kernel disarms the device when the guard dies. */
+const magicClose = 0x100;
 
 export class Watchdog {
   readonly timeoutMs: number;
@@ -23,9 +25,11 @@ export class Watchdog {
   /** Why it must not be armed. */
   get problem(): string | undefined {
     if (!this.#platform.files.existsSync(this.#device)) return `the watchdog ${this.#device} does not exist`;
-    return this.#attribute("nowayout") === "1"
-      ? `the watchdog ${this.#device} cannot be disarmed (nowayout)`
-      : undefined;
+    if (this.#attribute("nowayout") === "1") return `the watchdog ${this.#device} cannot be disarmed (nowayout)`;
+    // Older kernels do not show the options.
+    const options = this.#attribute("options");
+    if (options === undefined || (Number(options) & magicClose) !== 0) return undefined;
+    return `the watchdog ${this.#device} has no magic close, so it would stop when the guard dies; use another, such as softdog`;
   }
 
   /** @throws Error if the device is missing or in use */

@@ -120,6 +120,14 @@ t.test("a watchdog that is missing or cannot be disarmed is an obstacle", async 
   t.match(start().obstacle, /cannot be disarmed/);
 });
 
+t.test("a watchdog without magic close is an obstacle", async (t) => {
+  const { start, files } = machineOf(t);
+  files.set("/sys/class/watchdog/watchdog0/options", "0x8180\n");
+  t.equal(start().obstacle, undefined);
+  files.set("/sys/class/watchdog/watchdog0/options", "0x8080\n");
+  t.match(start().obstacle, /has no magic close/);
+});
+
 t.test("a guard disarms the watchdog that a killed one has left armed", async (t) => {
   const { start, clock, watchdog, fenced } = machineOf(t);
   commit(start());
