@@ -67,7 +67,10 @@ export function resizeStep(container: Container, record: ContainerRecord, pod?: 
   );
   if (needsRestart === true) return "restart";
   const wanted = containerResources(container, pod);
-  const fields = ["cpuShares", "cpuQuotaMicros", "memoryLimitBytes"] as const;
+  // Without the cpu controller, Docker drops the weight that every container is given, and does so again at each update.
+  const { cpuShares = wanted.cpuShares } = record.resources;
+  if (cpuShares !== wanted.cpuShares) return "update";
+  const fields = ["cpuQuotaMicros", "memoryLimitBytes"] as const;
   // The runtime cannot lift a limit, and the API does not allow removing one.
   return fields.some((field) => wanted[field] !== undefined && wanted[field] !== record.resources?.[field])
     ? "update"
