@@ -8,6 +8,7 @@ import {
   startUnit,
   systemctlOn,
   systemdUnit,
+  systemUnitDir,
   unitCacheFolder,
   unitName,
   type HostFlags,
@@ -28,7 +29,6 @@ import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { ownProgram, SupervisorClient } from "@triarch/supervisor";
 
-const systemUnitDir = "/etc/systemd/system";
 const journalLinesMax = 12;
 
 interface ServiceFlags extends HostFlags {

@@ -9,7 +9,7 @@ export { startUnit, systemctl, systemctlOn } from "./machine/systemd-start.ts";
 export { checkDockerEngine } from "./machine/worker-checks.ts";
 export { cleanUpNodes } from "./machine/clean-up.ts";
 export { type Machine } from "./machine/machine.ts";
-export { systemdUnit, unitCacheFolder, unitEnvironmentFile, unitName } from "./machine/systemd-unit.ts";
+export { systemdUnit, systemUnitDir, unitCacheFolder, unitEnvironmentFile, unitName } from "./machine/systemd-unit.ts";
 export { currentReadyCondition, isInRun, isPodReadyInRun, type RunPeriod } from "./machine/this-run.ts";
 export { callPeer, type FilesMessage, type PeersResponse } from "./peers/peer-client.ts";
 export { downloadBytes, downloadPath, runProbes, type Probe, type ProbesResponse } from "./peers/probes.ts";

@@ -27,14 +27,18 @@ t.test("a later --bind-address moves the host, or is rejected", async (t) => {
 t.test("a move by 0.4.0 is reported once the former address is back, until the operator decides", async (t) => {
   const addressHistory = { moves: 1, isLocal: true, former: ["10.0.0.2"] };
   const moved = { role: "server", address: "203.0.113.2", addressHistory, settings: {} } as const;
-  const found = (spec: object, addresses: Record<string, string[]>) => {
+  const found = (spec: object, addresses: Record<string, string[]>, hasUnit = false) => {
     const entries = Object.entries(addresses).map(([name, all]) => [name, all.map((address) => ({ address }))]);
     const interfaces = Object.fromEntries(entries) as Record<string, NetworkInterfaceInfo[]>;
-    return checkAccidentalMove({ ...moved, ...spec }, { os: { networkInterfaces: () => interfaces } });
+    return checkAccidentalMove(
+      { ...moved, ...spec },
+      { os: { networkInterfaces: () => interfaces }, files: { existsSync: () => hasUnit } },
+    );
   };
   const both = { public: ["203.0.113.2"], vpn: ["10.0.0.2"] };
   t.match(found({}, both), [{ result: "warning", remedy: "`triarch server --advertise-address 10.0.0.2`" }]);
   t.match(found({ settings: { "bind-address": moved.address } }, both), [{ remedy: "--bind-address 10.0.0.2" }]);
+  t.match(found({}, both, true), [{ remedy: "`triarch service install server --advertise-address 10.0.0.2`" }]);
   t.same(found({}, { public: ["203.0.113.2"] }), [], "it is not back");
   t.same(found({}, { public: ["203.0.113.2", "10.0.0.2"] }), [], "the same interface");
   const request = await withoutAddress(systemPlatform, moved, { "advertise-address": moved.address });

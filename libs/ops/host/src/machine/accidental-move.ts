@@ -3,11 +3,17 @@ import type { HostSpec } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
+import { systemUnitDir, unitName } from "./systemd-unit.ts";
+
+interface Machine {
+  readonly os: Pick<Platform["os"], "networkInterfaces">;
+  readonly files: Pick<Platform["files"], "existsSync">;
+}
 
 /** The evidence for such a move is that the address which the host left is back, on another interface. */
 export function checkAccidentalMove(
   { role, address, addressHistory, settings }: Pick<HostSpec, "role" | "address" | "addressHistory" | "settings">,
-  { os }: { readonly os: Pick<Platform["os"], "networkInterfaces"> },
+  { os, files }: Machine,
 ): Check[] {
   if (addressHistory === undefined || addressHistory.former.length === 0 || addressHistory.isIntended === true)
     return [];
@@ -18,6 +24,9 @@ export function checkAccidentalMove(
   if (left === undefined) return [];
   const flag = settings["bind-address"] === address ? "--bind-address" : "--advertise-address";
   const problem = `an earlier version moved this host from ${left} to ${address}, and ${left} is back`;
-  const remedy = `stop it, and start it once with \`triarch ${role} ${flag} ${left}\`, or with ${address} to stay there`;
+  const wayBack = files.existsSync(`${systemUnitDir}/${unitName(role)}`)
+    ? `run \`triarch service install ${role} ${flag} ${left}\` on it`
+    : `stop it, and start it once with \`triarch ${role} ${flag} ${left}\``;
+  const remedy = `${wayBack}, or with ${address} to stay there`;
   return [advisory(check("moved address", false, problem, remedy))];
 }

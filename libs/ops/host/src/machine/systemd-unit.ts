@@ -1,5 +1,6 @@
 import type { HostRole } from "@triarch/host-plan";
 
+export const systemUnitDir = "/etc/systemd/system";
 export const unitEnvironmentFile = "/etc/default/triarch";
 export const unitCacheFolder = "/var/cache/triarch";
 
