@@ -156,22 +156,30 @@ export class S3Folder implements Disposable {
   }
 
   async remove(name: string): Promise<void> {
-    await explaining(`cannot delete ${this.urlOf(name)}`, () =>
-      this.#client.send(new DeleteObjectCommand(this.#object(name)), this.#options),
-    );
+    await this.#delete(name);
   }
 
   /** @returns false if a lock or a policy forbids it */
   async removeUnlessDenied(name: string): Promise<boolean> {
+    return (await this.tryToRemove(name)) !== "denied";
+  }
+
+  /** @returns `marked` if the bucket keeps the object behind a delete marker, as a versioned one does */
+  async tryToRemove(name: string): Promise<"removed" | "marked" | "denied"> {
     try {
-      await this.remove(name);
-      return true;
+      return (await this.#delete(name)).DeleteMarker === true ? "marked" : "removed";
     } catch (error) {
       const cause = error instanceof BackupError ? error.cause : undefined;
       if (cause instanceof S3ServiceException && denialStatusCodes.includes(cause.$metadata.httpStatusCode ?? 0))
-        return false;
+        return "denied";
       throw error;
     }
+  }
+
+  #delete(name: string): Promise<{ readonly DeleteMarker?: boolean | undefined }> {
+    return explaining(`cannot delete ${this.urlOf(name)}`, () =>
+      this.#client.send(new DeleteObjectCommand(this.#object(name)), this.#options),
+    );
   }
 
   [Symbol.dispose](): void {

@@ -236,7 +236,11 @@ t.test(
     const policy = { s3: bucket.location, keepCount: 1 };
     bucket.mode.deniesMultipart = true;
     t.match(await server.propose(policy), { outcome: "rejected", reason: /cannot upload/ });
-    Object.assign(bucket.mode, { deniesMultipart: false, isVersioned: true });
+    bucket.mode.deniesMultipart = false;
+    const unversioned = await server.propose(policy);
+    t.match(unversioned, { outcome: "accepted" });
+    t.notMatch(JSON.stringify(unversioned), /is versioned/, "a version id alone is no evidence");
+    bucket.mode.isVersioned = true;
     t.match(await server.propose(policy), { outcome: "accepted", notes: [/versioned.*lifecycle rule/] });
     bucket.mode.isLocked = true;
     for (const time of ["first", "second"])

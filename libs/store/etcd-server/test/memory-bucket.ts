@@ -20,7 +20,9 @@ export async function startBucket(folder: string) {
         return response.writeHead(403).end();
       if (request.method === "PUT") sizes.set(key, length);
       if (request.method === "DELETE") sizes.delete(key);
-      if (mode.isVersioned) response.setHeader("x-amz-version-id", "1");
+      // Like R2, it has version ids even without versioning.
+      response.setHeader("x-amz-version-id", "1");
+      if (mode.isVersioned && request.method === "DELETE") response.setHeader("x-amz-delete-marker", "true");
       const listed = query.has("list-type")
         ? [...sizes].filter(([name]) => name.startsWith(query.get("prefix") ?? ""))
         : [];

@@ -103,11 +103,12 @@ export class Transfers {
   probe(location: S3Location, name: string, file: string): Promise<BucketTraits> {
     return this.#using(location, async (folder) => {
       await folder.list({ startingWith: name });
-      const { isVersioned } = await folder.put(name, new Uint8Array(1));
-      const deniesDeletion = !(await folder.removeUnlessDenied(name));
+      const { isVersioned: hasVersionId } = await folder.put(name, new Uint8Array(1));
+      const removal = await folder.tryToRemove(name);
       await folder.upload(`${name}-parts`, file);
       await folder.removeUnlessDenied(`${name}-parts`);
-      return { isVersioned, deniesDeletion };
+      // R2 gives each object a version id, and keeps no versions. With versioning suspended, S3 adds only the marker.
+      return { isVersioned: hasVersionId && removal === "marked", deniesDeletion: removal === "denied" };
     });
   }
 
