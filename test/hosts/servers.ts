@@ -17,7 +17,7 @@ export async function formCluster(
 }
 
 /** Waits until `status` shows that many voters and no problem. */
-export function healthy(server: TestHost, voters: number) {
+export function healthy(server: Pick<TestHost, "status">, voters: number) {
   return until(`${voters} healthy voters`, patienceMs, async () => {
     const status = await server.status();
     assert.deepEqual(status.problems, []);
@@ -27,7 +27,7 @@ export function healthy(server: TestHost, voters: number) {
 }
 
 /** The ConfigMaps that the test has created in the default namespace. */
-export async function configMaps(server: TestHost): Promise<string[]> {
+export async function configMaps(server: Pick<TestHost, "kubectl">): Promise<string[]> {
   const names = await server.kubectl("get", "configmaps", "-o", "jsonpath={.items[*].metadata.name}");
   return names.split(" ").filter((name) => name !== "kube-root-ca.crt");
 }

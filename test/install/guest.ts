@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { dirname, join } from "node:path";
 import { hasCommand } from "@triarch/machine";
 import { until } from "../support/until.ts";
-import { cacheFolder, debianRoot } from "./debian-root.ts";
+import { cacheFolder, debianRoot } from "@triarch/lab";
 import { attempt, run, type Result } from "./run.ts";
 
 export const guestAddress = "10.0.2.15";

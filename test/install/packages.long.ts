@@ -5,7 +5,7 @@ import t from "tap";
 import { hasCommand } from "@triarch/machine";
 import { version } from "@triarch/operation";
 import { buildDeb, buildPackages } from "./build-packages.ts";
-import { cacheFolder, debianRoot } from "./debian-root.ts";
+import { cacheFolder, debianRoot } from "@triarch/lab";
 import { attempt, run } from "./run.ts";
 
 const timeout = 1_800_000;

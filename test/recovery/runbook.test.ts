@@ -1,32 +1,34 @@
-// Executes every block of the recovery runbook on one cluster of installed servers, each procedure on the result of the
+// Executes every block of the recovery runbook on one cluster in the lab, each procedure on the result of the
 // previous one. After each, it compares Secrets, volumes, containers and revocations.
-import { cp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { Lab, needsLab } from "../hosts/lab.ts";
+import { needsLab } from "@triarch/lab";
 import { configMaps, healthy } from "../hosts/servers.ts";
-import { patienceMs, type TestHost } from "../hosts/test-host.ts";
-import { needs, needsContainers, needsEtcdctl, needsKubectl } from "../support/requirements.ts";
+import { patienceMs } from "../hosts/test-host.ts";
+import { HostLab } from "../lab/host-lab.ts";
+import { dataDir, type LabHost } from "../lab/lab-host.ts";
+import { needs, needsEtcdctl, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { Runbook, runScript } from "./procedures.ts";
-import { Site, urlOf, virtualIp } from "./runbook-site.ts";
+import { Runbook } from "./procedures.ts";
+import { Site, virtualIp } from "./runbook-site.ts";
 
 const timeout = 1_200_000;
 const runbook = new Runbook();
-const skip = await needs(needsLab(), needsContainers(), needsKubectl(), needsEtcdctl());
-const loseStore = ({ dataDir }: TestHost): Promise<void> => rm(join(dataDir, "store"), { recursive: true });
+const skip = await needs(needsLab(), needsKubectl(), needsEtcdctl());
+const loseStore = (server: LabHost): Promise<string> => server.run(`rm -r ${dataDir}/store`);
 
-async function damageLog({ dataDir }: TestHost): Promise<void> {
-  const folder = join(dataDir, "store/member/wal");
+async function damageLog({ machine }: LabHost): Promise<void> {
+  const folder = machine.disk.path(`${dataDir}/store/member/wal`);
   const file = join(folder, (await readdir(folder)).sort()[0] ?? "");
   await writeFile(file, (await readFile(file)).fill(0xff, 600, 610));
 }
 
 /** Creates a ConfigMap, and waits until the server's backups have it. */
-async function backedUp(server: TestHost, name: string): Promise<void> {
+async function backedUp(server: LabHost, name: string): Promise<void> {
   await server.kubectl("create", "configmap", name);
   await until(`${name} in the backups`, patienceMs, () =>
-    runScript(server, `triarch snapshot get "$BACKUPS" configmap ${name} --latest | grep ${name}`),
+    server.run(`triarch snapshot get ${dataDir}/snapshots configmap ${name} --latest | grep ${name}`),
   );
 }
 
@@ -36,14 +38,16 @@ t.test("no procedure uses a command of local clusters", async (t) => {
 });
 
 t.test("the runbook", { timeout, skip }, async (t) => {
-  const lab = new Lab();
-  t.teardown(() => lab.destroy());
+  const lab = await HostLab.of(t);
   const site = await Site.install(lab);
   const { s1, s2, a1 } = site.hosts;
   const [s4, s5] = [await lab.addHost("s4", "192.0.2.14"), await lab.addHost("s5", "192.0.2.15")];
   const servers = [s1, s2, s4];
-  const KEY = site.file("key");
-  const offSite = { KEY, BACKUPS: site.file("backups") };
+  const KEY = "key";
+  const offSite = { KEY, BACKUPS: "backups" };
+  const fetchOffSite = async (host: LabHost): Promise<void> => {
+    for (const path of Object.values(offSite)) await a1.copyTo(path, host);
+  };
   const startOthers = () => Promise.all([s2, s4].map((server) => runbook.run("Start the other servers", server)));
   const procedure = async (name: string, body: (t: Test) => Promise<void>): Promise<void> => {
     if (t.passing()) await t.test(name, { timeout }, body);
@@ -59,15 +63,16 @@ t.test("the runbook", { timeout, skip }, async (t) => {
       /^! s3 is unreachable.*\n {2}see docs\/guides\/troubleshooting\.md#a-member-is-down$/m,
     );
     const [TOKEN = ""] = /triarch1:\S+/.exec(await runbook.run("Replace a server", s1, { NAME: "s3" })) ?? [];
-    await runbook.run("Replace a server, step 2", s4, { URL: urlOf(s1), TOKEN });
+    await runbook.run("Replace a server, step 2", s4, { URL: s1.url, TOKEN });
     await site.removalIsKnown(servers);
     await site.compare(t, servers);
   });
 
   await procedure("export the recovery key", async (t) => {
     t.match(await s1.triarch("snapshot", "schedule"), /every +6h/);
-    t.match((await readdir(join(s1.dataDir, "snapshots"))).join(), /\.db\.gz/);
+    t.match(await s1.run(`ls ${dataDir}/snapshots`), /\.db\.gz/);
     t.match(await runbook.run("Export it", s1, { KEY }), " 0 unreadable");
+    for (const host of [s2, a1]) await s1.copyTo(KEY, host);
     await site.compare(t, servers);
   });
 
@@ -92,7 +97,7 @@ t.test("the runbook", { timeout, skip }, async (t) => {
 
   await procedure("delete an unreadable object", async (t) => {
     const ROW = "/registry/configmaps/default/broken";
-    await runScript(s1, '. "$DIR/etcd.env"; etcdctl put "$ROW" garbage', { ROW });
+    await s1.run(`. ${dataDir}/etcd.env; etcdctl put "$ROW" garbage`, { ROW });
     t.match((await s1.try("snapshot", "check")).stdout, ROW);
     await runbook.run("Delete an unreadable object", s1, { ROW });
     t.match(await s1.triarch("snapshot", "check"), " 0 unreadable");
@@ -119,24 +124,25 @@ t.test("the runbook", { timeout, skip }, async (t) => {
   await procedure("rebuild from backups", async (t) => {
     await backedUp(s2, "latest");
     await Promise.all(servers.map((server) => server.crash()));
-    await cp(join(s2.dataDir, "snapshots"), offSite.BACKUPS, { recursive: true });
-    await Promise.all([s2.destroy(), s4.destroy(), ...servers.map((server) => lab.unplug(server))]);
+    await s2.copyTo(`${dataDir}/snapshots`, a1, offSite.BACKUPS);
+    await Promise.all([s1.machine.unplug(), s2.machine.cutPower(), s4.machine.cutPower()]);
+    await fetchOffSite(s5);
     await runbook.run("Rebuild from backups", s5, offSite);
-    await runbook.run("Reconnect the agents", a1, { URL: urlOf(s5) });
+    await runbook.run("Reconnect the agents", a1, { URL: s5.url });
     t.same(await configMaps(s5), ["early", "late", "latest"]);
     await site.compare(t, [s5], [a1]);
   });
 
   await procedure("repair a single server", async (t) => {
-    await s5.stop();
+    await s5.run("systemctl stop triarch-server");
     await damageLog(s5);
     t.match(await runbook.run("Repair a single server", s5), "is damaged at byte");
     await site.compare(t, [s5], [a1]);
   });
 
   await procedure("rejoin a server", async (t) => {
-    await lab.plug(s1);
-    await runbook.run("Rejoin a server", s1, { URL: urlOf(s5) });
+    await s1.machine.plug();
+    await runbook.run("Rejoin a server", s1, { URL: s5.url });
     await site.compare(t, [s5, s1]);
   });
 
@@ -148,17 +154,18 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     await site.compare(t, [s5, s1]);
   });
 
-  const compareSeparate = async (t: Test, other: TestHost): Promise<void> => {
+  const compareSeparate = async (t: Test, other: LabHost): Promise<void> => {
     await other.kubectl("create", "configmap", "separate");
     t.same(await configMaps(s5), ["early", "late", "latest"], "its writes do not reach the original");
-    t.notMatch((await other.run("ip", "address")).stdout, virtualIp);
+    t.notMatch(await other.run("ip address"), virtualIp);
     await site.compareAccess(t, other);
     await site.compare(t, [s5, s1]);
-    await other.stop();
+    await other.machine.cutPower();
   };
 
   await procedure("make a test copy", async (t) => {
     const copy = await lab.addHost("copy", "192.0.2.16");
+    await fetchOffSite(copy);
     await runbook.run("Make a test copy", copy, offSite);
     await compareSeparate(t, copy);
   });
@@ -166,9 +173,11 @@ t.test("the runbook", { timeout, skip }, async (t) => {
   // real-snapshots.long.ts imports the snapshots of real Kubernetes releases.
   await procedure("import a cluster", async (t) => {
     const imported = await lab.addHost("imported", "192.0.2.17");
-    const files = { SNAPSHOT: site.file("etcd.db"), ENCRYPTION: site.file("keys.json"), PKI: join(s5.dataDir, "pki") };
-    await s5.triarch("snapshot", "save", files.SNAPSHOT);
-    await writeFile(files.ENCRYPTION, await s5.triarch("secrets-encryption", "export"));
+    const files = { SNAPSHOT: "etcd.db", ENCRYPTION: "keys.json", PKI: "pki" };
+    await s5.run(
+      `triarch snapshot save etcd.db; triarch secrets-encryption export > keys.json; cp -a ${dataDir}/pki .`,
+    );
+    for (const path of Object.values(files)) await s5.copyTo(path, imported);
     await runbook.run("Import a Kubernetes cluster", imported, { ...files, PODS: "10.244.0.0/16" });
     await compareSeparate(t, imported);
   });
@@ -176,7 +185,7 @@ t.test("the runbook", { timeout, skip }, async (t) => {
   await procedure("give up a lost volume", async (t) => {
     const claim = "s1/data-db-0";
     const volume = await site.kubectl("-n", "s1", "get", "pvc", "data-db-0", "-o", "jsonpath={.spec.volumeName}");
-    await rm(join(s1.dataDir, "kubelet/local-path", volume), { recursive: true });
+    await s1.run(`rm -r ${dataDir}/kubelet/local-path/${volume}`);
     await site.kubectl("-n", "s1", "delete", "pod", "db-0");
     await until("status to name the claim", patienceMs, async () => {
       const { stdout } = await s5.try("status");

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { decodeText, messageOf } from "@triarch/base";
-import { formatScenario, generateScenario, parseScenarioFile } from "@triarch/scenario";
+import { formatScenario, generateScenario, parseScenarioFile, partsNeedingLab, variedForLab } from "@triarch/scenario";
 import { interruption } from "../../tools/test/run-steps.ts";
 import { coverageFolder, coverageReport } from "./coverage.ts";
 import { runSimulated, type Job } from "./run-simulated.ts";
@@ -44,11 +44,14 @@ function plan(): Plan {
     throw new Error("pass only one of --real, --print and --coverage");
   if (replay !== undefined && rounds !== undefined) throw new Error("--replay excludes --rounds");
   const saved = replay === undefined ? undefined : parseScenarioFile(decodeText(readFileSync(replay)));
+  const unsimulated = saved === undefined || real || print ? [] : partsNeedingLab(saved);
+  if (unsimulated.length > 0) throw new Error(`the simulation has no ${unsimulated.join(", ")}; pass --real`);
   const first = wholeNumber("seed", values.seed ?? (saved && "1"), 2 ** 31);
   const roundCount = wholeNumber("rounds", rounds ?? "5", 30);
   const jobs = Array.from({ length: wholeNumber("seeds", seeds, 100_000) }, (_, index): Job => {
     const seed = first + index;
-    const scenario = saved ?? generateScenario(seed, roundCount);
+    const generated = generateScenario(seed, roundCount);
+    const scenario = saved ?? (real ? variedForLab(generated, seed) : generated);
     const failover = scenario.topology.failover || values.failover;
     const topology = { ...scenario.topology, failover, pace: real ? "real" : scenario.topology.pace };
     return { name: `${saved ? "replay" : "seed"}-${seed}`, seed, scenario: { ...scenario, topology } };
@@ -62,10 +65,10 @@ function printJob({ name, scenario }: Job): void {
 }
 
 async function runOnRealHosts({ jobs }: Plan, signal: AbortSignal): Promise<void> {
-  // Loading it installs SeaweedFS.
-  const { needsRealWorld, runReal } = await import("./run-real.ts");
-  const missing = await needsRealWorld();
-  if (missing !== false) throw new Error(`--real ${missing}`);
+  const { needsLab } = await import("@triarch/lab");
+  const { runReal } = await import("./run-real.ts");
+  const missing = await needsLab();
+  if (missing !== false) throw new Error(missing);
   for (const job of jobs) {
     printJob(job);
     const { passed, results } = await runReal(job.name, job.scenario, signal);

@@ -1,4 +1,6 @@
 // Runs generated scenarios on a copy of the sources that has a fault.
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { Test } from "tap";
 import { formatScenario, generateScenario } from "@triarch/scenario";
 import { Workspace } from "../mutants/workspace.ts";
@@ -27,7 +29,9 @@ export async function expectFound(t: Test, fault: PlantedFault, flag: "--real" |
   const workspace = await Workspace.copyOf(top, forPackages);
   t.teardown(() => workspace.remove());
   for (const seed of matchingSeeds(fault).take(attemptsMax)) {
-    const args = ["test/scenario/main.ts", flag, `--seed=${seed}`, `--rounds=${fault.rounds}`];
+    // From a file, so that the lab adds nothing to the scenario that has matched.
+    await writeFile(join(workspace.folder, "planted.scenario"), formatScenario(generateScenario(seed, fault.rounds)));
+    const args = ["test/scenario/main.ts", flag, `--seed=${seed}`, "--replay=planted.scenario"];
     const run = () => runProgram(process.execPath, args, { cwd: workspace.folder, timeoutMs: timeout });
     const { exitCode, stderr } = await workspace.with(fault, run);
     if (exitCode === 0) continue;

@@ -1,10 +1,11 @@
-// Generated scenarios on real hosts find each fault of the last release.
+// Generated scenarios in the lab find each fault of the last release.
 import t from "tap";
+import { needsLab } from "@triarch/lab";
+import { withoutSeaweed } from "../recovery/seaweed.ts";
 import { expectFound, isSelected, timeout } from "./plant.ts";
 import { releasedFaults } from "./planted-faults.ts";
-import { needsRealWorld } from "./run-real.ts";
 
-const skip = await needsRealWorld();
+const skip = withoutSeaweed || (await needsLab());
 
 t.setTimeout(releasedFaults.length * timeout);
 

@@ -1,37 +1,46 @@
 // SeaweedFS, behind a relay on the gateway that can drop its connections.
-import { writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
-import { join } from "node:path";
 import { pipeline } from "node:stream";
-import { CreateBucketCommand } from "@aws-sdk/client-s3";
-import type { Bucket } from "@triarch/scenario";
-import { credentialsText, seaweedClient, startSeaweed } from "../recovery/seaweed.ts";
-import { until } from "../support/until.ts";
+import type { Disk, Lab } from "@triarch/lab";
+import { formatScenario, type Bucket, type Scenario, type Undo } from "@triarch/scenario";
 import { bucketPort, gateway } from "./gateway.ts";
 
-/** It runs until the world's namespaces end. */
-export async function startBucket(folder: string): Promise<Bucket> {
-  const { endpoint } = await startSeaweed(folder);
-  const credentialsFile = join(folder, "credentials");
-  await writeFile(credentialsFile, credentialsText);
-  const client = seaweedClient(endpoint);
-  await until("the bucket", 120_000, () => client.send(new CreateBucketCommand({ Bucket: "backups" })), 500);
+const credentialsFile = "/etc/triarch/s3";
 
-  const sockets = new Set<Socket>();
-  let isUp = true;
-  createServer((socket) => {
-    if (!isUp) return void socket.destroy();
-    sockets.add(socket);
-    pipeline(socket, connect(Number(new URL(endpoint).port), "127.0.0.1"), socket, () => sockets.delete(socket));
-  }).listen(bucketPort, gateway);
+export function usesBucket(scenario: Scenario): boolean {
+  return formatScenario(scenario).includes("=bucket");
+}
 
-  return {
-    url: "s3://backups/prod",
-    flags: [`--s3-endpoint=http://${gateway}:${bucketPort}`, `--s3-credentials-file=${credentialsFile}`],
-    interrupt() {
-      isUp = false;
-      for (const socket of sockets) socket.destroy();
-      return async () => void (isUp = true);
-    },
-  };
+export class RealBucket implements Bucket {
+  readonly url = "s3://backups/prod";
+  readonly flags = [`--s3-endpoint=http://${gateway}:${bucketPort}`, `--s3-credentials-file=${credentialsFile}`];
+  readonly #sockets = new Set<Socket>();
+  #credentials = "";
+  #isUp = true;
+
+  /** It runs until the lab ends. */
+  async start(lab: Lab): Promise<void> {
+    // Loading these installs SeaweedFS, which most scenarios do not need.
+    const { credentialsText } = await import("../recovery/seaweed.ts");
+    const { startBucket } = await import("../lab/bucket.ts");
+    const { port, hostname } = new URL(await startBucket(lab));
+    this.#credentials = credentialsText;
+    createServer((socket) => {
+      if (!this.#isUp) return void socket.destroy();
+      this.#sockets.add(socket);
+      pipeline(socket, connect(Number(port), hostname), socket, () => this.#sockets.delete(socket));
+    }).listen(bucketPort, gateway);
+  }
+
+  storeCredentials(disk: Disk): Promise<void> {
+    return disk.write(credentialsFile, this.#credentials);
+  }
+
+  interrupt(): Undo {
+    this.#isUp = false;
+    for (const socket of this.#sockets) socket.destroy();
+    return async () => {
+      this.#isUp = true;
+    };
+  }
 }

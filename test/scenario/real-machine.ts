@@ -1,157 +1,125 @@
-// A machine is a set of network, mount and host name namespaces, which an idle process holds. Its folder is mounted at the
-// world's `home`, and its data disk is a tmpfs, so that it can really be full.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { readdirSync, readlinkSync } from "node:fs";
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { assert, assertDefined } from "@triarch/base";
-import { runCommand, tryCommand } from "@triarch/machine";
-import type { Fault, Machine, Process, Undo, Version } from "@triarch/scenario";
+// A scenario's machine in the lab. triarch comes from the .deb, and runs under systemd.
+import { readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { assert } from "@triarch/base";
+import { home, type Disk } from "@triarch/lab";
+import type { Fault, Machine, Process, Topology, Undo, Version } from "@triarch/scenario";
 import { faketimeEnvironment } from "@triarch/supervisor";
-import { gateway } from "./gateway.ts";
-import type { Packages } from "./packages.ts";
+import type { LabHost } from "../lab/lab-host.ts";
+import type { Packages } from "../lab/packages.ts";
 import { RealProcess } from "./real-process.ts";
+import { serviceCommand } from "./real-service.ts";
+import { RealSystem } from "./real-system.ts";
 
-export const bridge = "net0";
 const diskSize = "4g";
+const unitEnvironmentFile = "/etc/default/triarch";
+const environment = { TRIARCH_DATA_DIR: `${home}/data`, AWS_REGION: "us-east-1", AWS_EC2_METADATA_DISABLED: "true" };
 
-export interface MachineShape {
-  readonly name: string;
-  readonly address: string;
-  readonly folder: string;
-  readonly home: string;
+interface Surroundings {
+  readonly topology: Topology;
+  readonly packages: Packages;
   /** Receives the machine's logs. */
   readonly logsFolder: string;
-  readonly packages: Packages;
+}
+
+/** The data disk, and a backup disk that each boot mounts. */
+export async function prepareDisks(disk: Disk): Promise<void> {
+  await disk.addVolume("data", diskSize);
+  await disk.addVolume("backup-disk", diskSize);
+  await disk.write("/etc/fstab", `${home}/backup-disk ${home}/backup none bind\n`);
+  await disk.write(unitEnvironmentFile, assignments(environment).join("\n"));
 }
 
 export class RealMachine implements Machine {
   readonly name: string;
   readonly address: string;
-  readonly #shape: MachineShape;
-  readonly #pid: number;
-  readonly #network: string;
+  readonly system: RealSystem;
+  readonly #host: LabHost;
+  readonly #around: Surroundings;
   readonly #running = new Set<Process>();
-  #clockEnvironment: Readonly<Record<string, string>> = {};
-  #version: Version | undefined;
+  #variables = assignments(environment);
+  #installed: Version | undefined;
+  #wanted: Version | undefined;
   #state: "on" | "hung" | "off" = "on";
   #destroyed: Promise<void> | undefined;
 
-  private constructor(shape: MachineShape, pid: number) {
-    this.name = shape.name;
-    this.address = shape.address;
-    this.#shape = shape;
-    this.#pid = pid;
-    this.#network = readlinkSync(`/proc/${pid}/ns/net`);
-  }
-
-  static async create(shape: MachineShape): Promise<RealMachine> {
-    const { name, folder, home, logsFolder } = shape;
-    for (const part of ["data", "backup", "backup-disk", "tmp"]) await mkdir(join(folder, part), { recursive: true });
-    await mkdir(logsFolder, { recursive: true });
-    const script = `hostname "$0"; mount --bind "$1" "$2"; cd "$2"; mount -t tmpfs -o size=${diskSize},mode=700 data data
-      mount --bind backup-disk backup; ip link set lo up; echo; exec sleep infinity`;
-    const holder = spawn("unshare", ["--net", "--mount", "--uts", "sh", "-ec", script, name, folder, home], {
-      stdio: ["ignore", "pipe", "inherit"],
+  constructor(host: LabHost, around: Surroundings) {
+    this.name = host.name;
+    this.address = host.address;
+    this.#host = host;
+    this.#around = around;
+    this.system = new RealSystem(host.machine, around.topology, async () => {
+      await this.#turnOff(() => host.machine.shutDown());
+      await this.#turnOn(() => host.machine.powerOn());
     });
-    await once(holder.stdout, "readable");
-    const pid = assertDefined(holder.pid, "unshare has started");
-    await runCommand("ip", `link add name ${name} type veth peer name eth0 netns ${pid}`.split(" "));
-    const machine = new RealMachine(shape, pid);
-    await machine.#connect();
-    return machine;
   }
 
   launch(args: readonly string[]): Process {
-    const { home, folder, logsFolder } = this.#shape;
-    const env = {
-      PATH: process.env["PATH"],
-      HOME: home,
-      TMPDIR: join(home, "tmp"),
-      TRIARCH_DATA_DIR: join(home, "data"),
-      NODE_COMPILE_CACHE: join(folder, "../compile-cache"),
-      AWS_REGION: "us-east-1",
-      AWS_EC2_METADATA_DISABLED: "true",
-      ...this.#clockEnvironment,
-    };
-    const unreachable = ["sh", "-c", `echo the machine is ${this.#state} >&2; exit 255`];
-    const command =
-      this.#state === "on" ? ["nsenter", ...this.#enter, join(home, "opt/bin/triarch"), ...args] : unreachable;
-    const started = new RealProcess(command, env, args[0] === "status" ? undefined : join(logsFolder, "terminal.log"));
-    this.#running.add(started);
-    void started.exited.then(() => this.#running.delete(started));
-    return started;
+    return this.#start(["triarch", ...args], args[0] !== "status");
+  }
+
+  startService(role: string, flags: readonly string[]): Process {
+    return this.#start(serviceCommand(role, flags), true);
   }
 
   async killAll(): Promise<void> {
-    const running = [...this.#running];
-    this.#signalAll("SIGSTOP");
-    for (const started of running) started.signal("SIGKILL");
-    while (this.#signalAll("SIGKILL") > 0) await delay(20);
-    await Promise.all(running.map(({ exited }) => exited));
+    for (const started of this.#running) started.signal("SIGKILL");
+    await Promise.all([this.#allExited(), this.#host.crash()]);
   }
 
   async inject(fault: Fault): Promise<Undo> {
+    const { machine } = this.#host;
     switch (fault.kind) {
       case "power-cut":
-        this.#state = "off";
-        await this.#setLink("down");
-        await this.killAll();
-        return () => this.#connect();
+        await this.#turnOff(() => machine.cutPower());
+        return () => this.#turnOn(() => machine.powerOn());
       case "hang":
         this.#state = "hung";
-        this.#signalAll("SIGSTOP");
-        return async () => {
-          this.#state = "on";
-          this.#signalAll("SIGCONT");
-        };
+        await machine.cgroup.freeze();
+        return () => this.#turnOn(() => machine.cgroup.thaw());
       case "partition":
-        await this.#setLink("nomaster");
-        return () => this.#setLink("master", bridge);
+        await machine.unplug({ keepsCarrier: true });
+        return () => machine.plug();
       case "full-disk":
-        await this.#shell(`mount -o remount,size=$(($(df -k --output=used data | tail -1) + 262144))k data
+        await machine.run(`mount -o remount,size=$(($(df -k --output=used data | tail -1) + 262144))k data
           cat /dev/zero > data/filler || true`);
-        return async () => void (await this.#shell(`rm -f data/filler; mount -o remount,size=${diskSize} data`));
+        return () => this.#shell(`rm -f data/filler; mount -o remount,size=${diskSize} data`);
       case "unmounted-disk":
-        await this.#shell("umount --lazy backup");
-        return async () => void (await this.#shell("mount --bind backup-disk backup"));
+        await machine.run("umount --lazy backup");
+        return () => this.#shell("mount --bind backup-disk backup");
       case "wrong-clock":
-        this.#clockEnvironment = faketimeEnvironment(fault.offsetSeconds * 1000);
-        return async () => void (this.#clockEnvironment = {});
+        await this.#setEnvironment({ ...environment, ...faketimeEnvironment(fault.offsetSeconds * 1000) });
+        return () => this.#setEnvironment(environment);
     }
   }
 
+  /** A machine that is off or hung gets it when it returns. */
   async install(version: Version): Promise<void> {
-    if (version === this.#version || this.#destroyed !== undefined) return;
-    const script = 'cp -al "$0" opt.new; mkdir -p opt; mv opt opt.old; mv opt.new opt; rm -r opt.old';
-    await runCommand("sh", ["-ec", script, await this.#shape.packages.prefixOf(version)], { cwd: this.#shape.folder });
-    this.#version = version;
+    this.#wanted = version;
+    if (version === this.#installed || this.#state !== "on") return;
+    await this.#host.install(await this.#around.packages.debOf(version));
+    this.#installed = version;
   }
 
   async addresses(): Promise<readonly string[]> {
-    return (await this.#shell("ip -4 address show dev eth0")).match(/(?<=inet )[\d.]+/g) ?? [];
+    return (await this.#host.run("ip -4 address")).match(/(?<=inet )[\d.]+/g) ?? [];
   }
 
   read(path: string): Promise<string> {
-    return readFile(this.#outside(path), "utf8");
+    return readFile(this.#host.machine.disk.path(onDisk(path)), "utf8");
   }
 
-  async write(path: string, content: string): Promise<void> {
-    await mkdir(dirname(this.#outside(path)), { recursive: true });
-    await writeFile(this.#outside(path), content, { mode: 0o600 });
+  write(path: string, content: string): Promise<void> {
+    return this.#host.machine.disk.write(onDisk(path), content);
   }
 
   remove(path: string): Promise<void> {
-    return rm(this.#outside(path), { recursive: true, force: true });
+    return rm(this.#host.machine.disk.path(onDisk(path)), { recursive: true, force: true });
   }
 
-  async copyTo(path: string, other: Machine, target: string): Promise<void> {
+  copyTo(path: string, other: Machine, target: string): Promise<void> {
     assert(other instanceof RealMachine, "both machines are of one world");
-    // Merging replaces segments. `cp` fails if it meets that, so a copy that succeeds is of one moment.
-    const script = 'for attempt in 1 2 3; do rm -rf "$1"; cp -aT "$0" "$1" && exit; done';
-    await runCommand("sh", ["-c", script, this.#outside(path), other.#outside(target)]);
+    return this.#host.copyTo(onDisk(path), other.#host, target);
   }
 
   /** It may be repeated. */
@@ -160,54 +128,53 @@ export class RealMachine implements Machine {
   }
 
   async #destroy(): Promise<void> {
+    await this.#host.saveLogs(this.#around.logsFolder, "data");
     await this.inject({ kind: "power-cut" });
-    // A machine that never started has neither.
-    await tryCommand("cp", [
-      "-r",
-      this.#outside("data/logs/") + "/.",
-      this.#outside("data/host.json"),
-      this.#shape.logsFolder,
-    ]);
-    process.kill(this.#pid, "SIGKILL");
-    await rm(this.#shape.folder, { recursive: true, force: true });
   }
 
-  get #enter(): string[] {
-    return [`--target=${this.#pid}`, "--net", "--mount", "--uts", "--wd"];
+  #start(command: readonly string[], isLogged: boolean): Process {
+    const unreachable = ["sh", "-c", `echo the machine is ${this.#state} >&2; exit 255`];
+    const started = new RealProcess(
+      this.#state === "on" ? [...this.#host.machine.enter, ...this.#variables, ...command] : unreachable,
+      isLogged ? join(this.#around.logsFolder, "terminal.log") : undefined,
+    );
+    this.#running.add(started);
+    void started.exited.then(() => this.#running.delete(started));
+    return started;
   }
 
-  #outside(path: string): string {
-    return `/proc/${this.#pid}/root${resolve(this.#shape.home, path)}`;
+  async #turnOff(action: () => Promise<void>): Promise<void> {
+    this.#state = "off";
+    await action();
+    await this.#allExited();
   }
 
-  #shell(script: string): Promise<string> {
-    return runCommand("nsenter", [...this.#enter, "sh", "-ec", script]);
-  }
-
-  async #setLink(...words: string[]): Promise<void> {
-    await runCommand("ip", ["link", "set", "dev", this.name, ...words]);
-  }
-
-  async #connect(): Promise<void> {
-    await this.#shell(`ip -4 address flush dev eth0; ip address add ${this.address}/24 dev eth0; ip link set eth0 up
-      ip route replace default via ${gateway}`);
-    await this.#setLink("master", bridge, "up");
+  async #turnOn(action: () => Promise<void>): Promise<void> {
+    if (this.#destroyed !== undefined) return;
+    await action();
     this.#state = "on";
+    if (this.#wanted !== undefined) await this.install(this.#wanted);
   }
 
-  /** @returns how many processes the machine has */
-  #signalAll(signal: NodeJS.Signals): number {
-    let count = 0;
-    for (const pid of readdirSync("/proc").map(Number)) {
-      if (Number.isNaN(pid) || pid === this.#pid) continue;
-      try {
-        if (readlinkSync(`/proc/${pid}/ns/net`) !== this.#network) continue;
-        process.kill(pid, signal);
-        count++;
-      } catch {
-        // It has just exited.
-      }
-    }
-    return count;
+  async #allExited(): Promise<void> {
+    await Promise.all([...this.#running].map(({ exited }) => exited));
   }
+
+  async #shell(script: string): Promise<void> {
+    await this.#host.run(script);
+  }
+
+  #setEnvironment(variables: Readonly<Record<string, string>>): Promise<void> {
+    this.#variables = assignments(variables);
+    return this.write(unitEnvironmentFile, this.#variables.join("\n"));
+  }
+}
+
+function assignments(variables: Readonly<Record<string, string>>): string[] {
+  return Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+}
+
+/** The machine's own mounts are not visible from outside. */
+function onDisk(path: string): string {
+  return path.replace(`${home}/backup/`, `${home}/backup-disk/`);
 }

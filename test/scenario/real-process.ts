@@ -13,8 +13,8 @@ export class RealProcess implements Process {
   readonly exited: Promise<void>;
   readonly #child: ChildProcess;
 
-  constructor([program = "", ...args]: readonly string[], env: NodeJS.ProcessEnv, logFile: string | undefined) {
-    const child = (this.#child = spawn(program, args, { env, stdio: ["ignore", "pipe", "pipe"] }));
+  constructor([program = "", ...args]: readonly string[], logFile: string | undefined) {
+    const child = (this.#child = spawn(program, args, { detached: true, stdio: ["ignore", "pipe", "pipe"] }));
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
         if (logFile !== undefined) appendFileSync(logFile, `${new Date().toISOString()} [${child.pid}] ${text}`);
@@ -32,7 +32,14 @@ export class RealProcess implements Process {
     });
   }
 
+  /** To its process group, since nsenter passes no signal on. */
   signal(name: NodeJS.Signals): void {
-    this.#child.kill(name);
+    const { pid } = this.#child;
+    if (pid === undefined || this.exitCode !== undefined) return;
+    try {
+      process.kill(-pid, name);
+    } catch {
+      // It has just exited.
+    }
   }
 }

@@ -1,29 +1,37 @@
-// The world of real processes. This process is the gateway of the machines' subnet, so it needs namespaces of its own.
+// The world of the lab. This process is the machines' router, so it needs a network namespace of its own.
 import { mkdir } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { assert, systemClock, systemTimers } from "@triarch/base";
-import { runCommand } from "@triarch/machine";
+import { home, Lab, type Disk, type Software } from "@triarch/lab";
 import { systemPlatform } from "@triarch/platform";
-import type { World } from "@triarch/scenario";
+import type { Scenario, Topology, World } from "@triarch/scenario";
 import { portsServing } from "../hosts/port-access.ts";
-import { addresses, gateway, request, virtualIp } from "./gateway.ts";
-import { Packages } from "./packages.ts";
-import { startBucket } from "./real-bucket.ts";
-import { bridge, RealMachine } from "./real-machine.ts";
+import { openFirewall } from "../lab/firewalls.ts";
+import { HostLab } from "../lab/host-lab.ts";
+import { addresses, request, virtualIp } from "./gateway.ts";
+import { RealBucket, usesBucket } from "./real-bucket.ts";
+import { prepareDisks, RealMachine } from "./real-machine.ts";
 import { serveProvider } from "./real-provider.ts";
 
-export async function createRealWorld(folder: string, logsFolder: string): Promise<World & AsyncDisposable> {
-  assert(Object.keys(networkInterfaces()).length === 0, "the world has a new network namespace");
-  // Without an address of its own, a bridge changes it whenever a machine comes or goes.
-  const network = `ip link set lo up; ip link add ${bridge} address 02:00:00:00:00:01 type bridge
-    ip address add ${gateway}/24 dev ${bridge}; ip link set ${bridge} up`;
-  await runCommand("sh", ["-ec", network]);
-  const home = join(folder, "home");
-  await mkdir(home);
-  const providersDir = join(folder, "providers");
-  const packages = new Packages(join(folder, "packages"));
-  const [bucket] = await Promise.all([startBucket(join(folder, "bucket")), packages.prefixOf("current")]);
+const providersDir = "/opt/providers";
+
+/** Hollow kubelets leave the engine idle. */
+export function softwareOf({ runtime, firewall }: Topology): Software {
+  return { runtime: runtime === "hollow" ? "docker" : runtime, firewall };
+}
+
+export async function createRealWorld(scenario: Scenario, results: string): Promise<World & AsyncDisposable> {
+  const { topology } = scenario;
+  const lab = await Lab.create({ network: topology.network, isRouter: true });
+  const hosts = new HostLab(lab);
+  const providers = join(lab.folder, "providers");
+  const bucket = new RealBucket();
+  if (usesBucket(scenario)) await bucket.start(lab);
+  const prepare = async (disk: Disk): Promise<void> => {
+    await prepareDisks(disk);
+    await bucket.storeCredentials(disk);
+    await disk.share(providers, providersDir);
+  };
   const machines: RealMachine[] = [];
   const unused = addresses();
   return {
@@ -35,23 +43,21 @@ export async function createRealWorld(folder: string, logsFolder: string): Promi
     bucket,
     request: (options) => request(systemPlatform, options),
     portsServing,
-    serveProvider: (respond) => serveProvider(providersDir, respond),
+    serveProvider: (respond) => serveProvider(providers, respond),
     async addMachine(name, version) {
       const { value: address } = unused.next();
       assert(address !== undefined, "the subnet has an unused address");
-      const machine = await RealMachine.create({
-        name,
-        address,
-        home,
-        packages,
-        folder: join(folder, name),
-        logsFolder: join(logsFolder, name),
-      });
+      const logsFolder = join(results, name);
+      await mkdir(logsFolder);
+      const host = await hosts.addHost(name, address, { ...softwareOf(topology), version: "none", prepare });
+      const machine = new RealMachine(host, { topology, logsFolder, packages: hosts.packages });
       machines.push(machine);
+      await openFirewall(host, topology.firewall);
       await machine.install(version);
       return machine;
     },
     async [Symbol.asyncDispose]() {
+      await using _ending = lab;
       await Promise.all(machines.map((machine) => machine.destroy()));
     },
   };

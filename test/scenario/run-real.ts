@@ -1,23 +1,22 @@
-// Runs a scenario in network, mount and process namespaces of its own. They reach nothing outside, and whatever runs in
-// them ends with this process, however it ends.
+// Runs a scenario in the lab. It ends with this process, however that ends.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { hasCommand } from "@triarch/machine";
+import { imageWith } from "@triarch/lab";
 import { formatScenario, type Scenario } from "@triarch/scenario";
-import { faketimeLibrary } from "@triarch/supervisor";
-import { ensureBuilt } from "../../tools/build/freshness.js";
-import { withoutSeaweed } from "../recovery/seaweed.ts";
+import { buildRelease } from "../lab/packages.ts";
 import { top } from "../support/cluster.ts";
-import { buildRelease } from "./packages.ts";
+import { usesBucket } from "./real-bucket.ts";
+import { softwareOf } from "./real-world.ts";
 
-/** @returns false, or what is missing */
-export async function needsRealWorld(): Promise<string | false> {
-  const tools = ["ip", "unshare", "nsenter", "setpriv", "curl"];
-  const hasTools = (await Promise.all(tools.map(hasCommand))).every(Boolean) && faketimeLibrary() !== undefined;
-  return hasTools && process.getuid?.() === 0 ? withoutSeaweed : `needs root, libfaketime and ${tools.join(", ")}`;
+/** The scenario's own process has no network. */
+async function download(scenario: Scenario): Promise<void> {
+  await imageWith(softwareOf(scenario.topology));
+  if (scenario.topology.version === "released") await buildRelease();
+  if (!usesBucket(scenario)) return;
+  const { withoutSeaweed } = await import("../recovery/seaweed.ts");
+  if (withoutSeaweed !== false) throw new Error(`a scenario with a bucket ${withoutSeaweed}`);
 }
 
 /** @returns also the folder with `steps.scenario`, `trace.txt` and the logs of each machine */
@@ -26,17 +25,13 @@ export async function runReal(
   scenario: Scenario,
   signal: AbortSignal,
 ): Promise<{ passed: boolean; results: string }> {
-  ensureBuilt();
-  if (scenario.topology.version === "released") await buildRelease();
+  await download(scenario);
   const results = join(top, ".test-results/scenarios", name);
   await rm(results, { recursive: true, force: true });
   await mkdir(results, { recursive: true });
   await writeFile(join(results, "steps.scenario"), formatScenario(scenario));
-  const folder = await mkdtemp(join(tmpdir(), "scenario-"));
-  const isolation = "--pdeathsig KILL unshare --net --pid --mount-proc --kill-child".split(" ");
-  // The shell stays as process 1, and reaps orphans.
-  const program = ["bash", "-c", '"$@"; exit $?', "init", process.execPath, join(import.meta.dirname, "isolated.ts")];
-  const child = spawn("setpriv", [...isolation, ...program, folder, results], {
+  const program = [process.execPath, join(import.meta.dirname, "isolated.ts"), results];
+  const child = spawn("setpriv", ["--pdeathsig=KILL", "unshare", "--net", ...program], {
     stdio: ["ignore", process.stderr, "inherit"],
   });
   const kill = (): void => void child.kill("SIGKILL");
@@ -47,6 +42,5 @@ export async function runReal(
     return { passed: child.exitCode === 0, results };
   } finally {
     signal.removeEventListener("abort", kill);
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }

@@ -70,6 +70,10 @@ export class SimulatedMachine implements Machine {
     return Object.assign(state, { signal: (name: NodeJS.Signals) => started.signal(name) });
   }
 
+  startService(role: string, flags: readonly string[]): Process {
+    return this.launch([role, ...flags]);
+  }
+
   async killAll(): Promise<void> {
     this.#computer.signalAll("SIGKILL");
     await this.#operator.timers.sleep(1);

@@ -12,6 +12,8 @@ export interface PackRequest {
   readonly outDir: string;
   readonly version: string;
   readonly architecture: Architecture;
+  /** Only a .deb can do without, which saves a test most of the time. */
+  readonly isCompressed?: boolean;
 }
 
 const summary = "Highly available Kubernetes control plane";
@@ -34,7 +36,7 @@ function run(program: string, ...args: string[]): string {
   return execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
 
-function packDeb({ prefix, work, outDir, version, architecture }: PackRequest): string {
+function packDeb({ prefix, work, outDir, version, architecture, isCompressed = true }: PackRequest): string {
   const debianArchitecture = { x64: "amd64", arm64: "arm64" }[architecture];
   mkdirSync(join(work, "DEBIAN"));
   run("cp", "-al", prefix, join(work, "usr"));
@@ -62,7 +64,8 @@ Description: ${summary}
   const sums = run("sh", "-c", 'cd "$0" && find usr -type f -exec md5sum {} +', work);
   writeFileSync(join(work, "DEBIAN/md5sums"), sums);
   const file = `triarch_${version}_${debianArchitecture}.deb`;
-  run("dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", work, join(outDir, file));
+  const compression = isCompressed ? ["-Zgzip", "-z6"] : ["-Znone"];
+  run("dpkg-deb", "--root-owner-group", ...compression, "--build", work, join(outDir, file));
   return file;
 }
 

@@ -6,7 +6,6 @@ function providing(command: string, name: string, purpose: string): SystemPackag
 
 /** The Debian packages that only long tests need. */
 export const longPackages: readonly SystemPackage[] = [
-  { ...providing("mmdebstrap", "mmdebstrap", "clean Debian roots"), companions: ["debian-archive-keyring"] },
   providing("qemu-system-x86_64", "qemu-system-x86", "virtual machines"),
   {
     ...providing("qemu-aarch64", "qemu-user", "the arm64 package"),

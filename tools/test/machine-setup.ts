@@ -21,7 +21,12 @@ import { triarchProgram } from "./test-clusters.ts";
 const engineStopMs = 20_000;
 const buildTimeoutMs = 300_000;
 /** These are installed only for the suites that ask for them. */
-const largePackages: Readonly<Record<string, Requirement>> = { chromium: "browser", prometheus: "prometheus" };
+const largePackages: Readonly<Record<string, Requirement>> = {
+  chromium: "browser",
+  prometheus: "prometheus",
+  mmdebstrap: "lab",
+  rsync: "lab",
+};
 
 export interface MachineSetup {
   /** Stops whatever the setup started. */

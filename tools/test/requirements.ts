@@ -4,6 +4,7 @@ import { failure, type Outcome } from "./outcome.ts";
 const skipReasons = {
   packages: /not installed|Debian package|\b(busybox|iptables|containerd|strace|faketime|nft|zsh|fish|CNI)\b/,
   docker: /\bDocker\b|containers need/,
+  lab: /\bthe lab needs\b/,
   browser: /\bchromium\b/,
   prometheus: /\bpromtool\b/,
   clients: /\b(kubectl|helm)\b/,

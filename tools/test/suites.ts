@@ -88,9 +88,10 @@ const integration = {
   cores: clusterCores,
 } as const;
 const withContainers = { requires: ["packages", "clients", "docker"], lane: "containers" } as const;
+const withLab = ["packages", "clients", "lab"] as const;
 const long = {
   tier: "long",
-  requires: ["packages", "clients", "docker", "browser", "prometheus"],
+  requires: ["packages", "clients", "docker", "lab", "browser", "prometheus"],
   timeoutMinutes: 90,
   cores: "all",
 } as const;
@@ -192,14 +193,24 @@ const namedSuites: readonly Suite[] = [
   },
   {
     ...integration,
-    ...withContainers,
     name: "runbook",
+    requires: withLab,
     files: ["test/recovery/runbook.test.ts"],
-    exercises: [...hosts, notScheduling],
+    exercises: [...hosts, "libs/testing/{lab,scenario}", notScheduling],
     reads: guides,
     budgetMinutes: 9,
     timeoutMinutes: 20,
     cores: clusterCores + lightCores,
+  },
+  {
+    ...integration,
+    name: "lab",
+    requires: withLab,
+    files: ["test/lab/*.test.ts"],
+    exercises: everything,
+    reads: guides,
+    budgetMinutes: 6,
+    timeoutMinutes: 15,
   },
   // Mostly waits for leases to expire.
   {
@@ -238,6 +249,7 @@ const namedSuites: readonly Suite[] = [
   { ...long, name: "long-cluster", files: ["test/{cluster,drills}/**/*.long.ts"], budgetMinutes: 90 },
   { ...long, name: "long-hosts", files: ["test/hosts/**/*.long.ts"], budgetMinutes: 120 },
   { ...long, name: "long-install", files: ["test/{install,docs}/**/*.long.ts"], budgetMinutes: 180 },
+  { ...long, name: "long-lab", files: ["test/lab/*.long.ts"], budgetMinutes: 60 },
   { ...long, name: "long-recovery", files: ["test/recovery/**/*.long.ts"], budgetMinutes: 60 },
 ];
 

@@ -55,6 +55,13 @@ export const testPackages: readonly SystemPackage[] = [
   { name: "chromium", purpose: "the console and drill reports", present: () => hasCommand("chromium") },
   { name: "prometheus", purpose: "promtool", present: () => hasCommand("promtool") },
   { name: "nftables", purpose: "rules that iptables cannot print", present: () => hasCommand("nft") },
+  {
+    name: "mmdebstrap",
+    purpose: "the lab's Debian roots",
+    companions: ["debian-archive-keyring"],
+    present: () => hasCommand("mmdebstrap"),
+  },
+  { name: "rsync", purpose: "the lab's disk images", present: () => hasCommand("rsync") },
   { name: "zsh", purpose: "shell completion", present: () => hasCommand("zsh") },
   { name: "fish", purpose: "shell completion", present: () => hasCommand("fish") },
   { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },

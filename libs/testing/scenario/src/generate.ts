@@ -1,7 +1,7 @@
 // Each seed uses a random part of the kinds of steps, so that the few that it has meet often (swarm testing).
 import { seededRng } from "@triarch/base";
-import { choose, pick } from "./choices.ts";
-import { layoutChoices, settingChoices, type Scenario, type Step } from "./scenario.ts";
+import { choose, parseChosen, pick } from "./choices.ts";
+import { layoutChoices, machineChoices, settingChoices, type Scenario, type Step } from "./scenario.ts";
 import { conflict, kindOf, stepKinds } from "./steps/kinds.ts";
 
 const kindsPerSeed = 10;
@@ -11,7 +11,11 @@ const stepsPerRound = [1, 2, 3, 3, 4];
 /** With more rounds, a seed's scenario has the same beginning. */
 export function generateScenario(seed: number, roundCount: number): Scenario {
   const rng = seededRng(seed);
-  const topology = { ...choose(rng, layoutChoices), ...choose(seededRng(seed + settingsSeedOffset), settingChoices) };
+  const topology = {
+    ...choose(rng, layoutChoices),
+    ...choose(seededRng(seed + settingsSeedOffset), settingChoices),
+    ...parseChosen([], machineChoices),
+  };
   const weighted = [...stepKinds].flatMap(([name, { weight }]) => Array<string>(weight).fill(name));
   const enabled = Array.from({ length: kindsPerSeed }, () => pick(rng, weighted));
   const rounds = Array.from({ length: roundCount }, (_, index): Step[] => {

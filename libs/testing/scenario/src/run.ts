@@ -1,5 +1,12 @@
 import { BackupChecker } from "./checks/backups.ts";
-import { checkAddresses, checkPool, checkServers, checkSettings, checkWrites } from "./checks/cluster.ts";
+import {
+  checkAddresses,
+  checkOwnAddresses,
+  checkPool,
+  checkServers,
+  checkSettings,
+  checkWrites,
+} from "./checks/cluster.ts";
 import { WriterChecker } from "./checks/one-writer.ts";
 import { checkRetiredKeys } from "./checks/retired-keys.ts";
 import { checkRevocations, serverPorts } from "./checks/revocations.ts";
@@ -14,6 +21,7 @@ import { bringBack } from "./steps/membership.ts";
 import { together } from "./together.ts";
 import { demand } from "./violation.ts";
 import { checkDrill } from "./workload/drill.ts";
+import { checkMesh } from "./workload/mesh.ts";
 import { checkQueue } from "./workload/queue.ts";
 import { checkShop } from "./workload/shop.ts";
 import { checkStorefront } from "./workload/storefront.ts";
@@ -45,10 +53,12 @@ export async function runScenario(
     const running = together([
       checkServers(site),
       checkAddresses(site),
+      checkOwnAddresses(site),
       checkSettings(site),
       checkShop(site),
       checkStorefront(site),
       ...(topology.failover ? [checkQueue(site)] : []),
+      ...(site.hasContainers ? [checkMesh(site)] : []),
       checkPool(site, cloud),
       checkDrill(site),
       ...site.servers.map((server) => checkRevocations(site, server, ports)),

@@ -2,7 +2,7 @@
 // the cluster back to health, and every promise is checked.
 import type { Chosen } from "./choices.ts";
 
-/** Every cluster also has three voters, an agent, a virtual IP, a pool and a workload. */
+/** Every cluster also has three voters, an agent, a pool and a workload, and in one subnet a virtual IP. */
 export const layoutChoices = {
   version: ["current", "current", "current", "released"],
   standby: [false, true],
@@ -14,7 +14,13 @@ export const settingChoices = {
   failover: [false, true, true, true],
   pace: ["real", "slow", "slow", "slow", "slow", "slow", "slow", "slow"],
 } as const;
-export const topologyChoices = { ...layoutChoices, ...settingChoices };
+/** The simulation has only the first value of each. */
+export const machineChoices = {
+  network: ["subnet", "routed", "vpn"],
+  firewall: ["none", "ufw", "firewalld"],
+  runtime: ["hollow", "docker", "docker", "containerd"],
+} as const;
+export const topologyChoices = { ...layoutChoices, ...settingChoices, ...machineChoices };
 export type Topology = Chosen<typeof topologyChoices>;
 
 export interface Step {

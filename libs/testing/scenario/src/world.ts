@@ -42,8 +42,13 @@ export type Fault =
 export interface Machine {
   readonly name: string;
   readonly address: string;
+  /** A simulated machine has none. */
+  readonly system?: OperatingSystem;
   /** Starts `triarch ARGS`, with `data` as its data directory. */
   launch(args: readonly string[]): Process;
+  /** Starts a server or an agent, as the machine's init system does. The process stands for one run of it. */
+  startService(role: "server" | "agent", flags: readonly string[]): Process;
+  /** triarch's processes. They stay down. */
   killAll(): Promise<void>;
   inject(fault: Fault): Promise<Undo>;
   /** As a package manager does; it restarts nothing. */
@@ -55,6 +60,18 @@ export interface Machine {
   /** Copies a folder as it is at one moment. A `target` in the home folder is replaced, even if it is a disk. */
   copyTo(path: string, other: Machine, target: string): Promise<void>;
   destroy(): Promise<void>;
+}
+
+export type SystemService = "firewall" | "network" | "runtime";
+
+export interface OperatingSystem {
+  reboot(): Promise<void>;
+  /** Takes the private interface down. */
+  removeAddress(): Promise<Undo>;
+  /** Does nothing if the topology has no such service. */
+  restart(service: SystemService): Promise<void>;
+  /** The names of those with a real container, according to the kernel. */
+  runningPods(): Promise<ReadonlySet<string>>;
 }
 
 export interface Process {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { formatScenario, generateScenario, parseScenarioFile } from "../src/index.ts";
+import { formatScenario, generateScenario, parseScenarioFile, partsNeedingLab, variedForLab } from "../src/index.ts";
 import { conflict, stepKinds } from "../src/steps/kinds.ts";
 
 const scenarios = Array.from({ length: 6_000 }, (_, seed) => generateScenario(seed, 5));
@@ -9,6 +9,16 @@ t.test("a seed gives the same scenario, also from its file and with more rounds"
     t.strictSame(parseScenarioFile(formatScenario(scenario)), scenario);
     t.strictSame(generateScenario(seed, 8).rounds.slice(0, 5), scenario.rounds);
   }
+});
+
+t.test("the lab adds its machines and steps to a seed's scenario", async (t) => {
+  const varied = scenarios.slice(0, 100).map(variedForLab);
+  t.strictSame(varied.map(formatScenario).map(parseScenarioFile), varied);
+  t.same(scenarios.flatMap(partsNeedingLab), []);
+  t.equal(
+    [...new Set(varied.flatMap(partsNeedingLab))].sort().join(" "),
+    "firewall=firewalld firewall=ufw lost-address network=routed network=vpn reboot restart-service runtime=containerd runtime=docker",
+  );
 });
 
 t.test("most seeds have the slow pace, and some the real one", async (t) => {
@@ -34,7 +44,7 @@ t.test("a file may have comments, CRLF and omitted parameters", async (t) => {
   const scenario = parseScenarioFile("# why\r\ncluster\tstandby=true \r\n\r\nkill seconds=45&revoke # both\r\n");
   t.equal(
     formatScenario(scenario),
-    "cluster version=current standby=true workers=false backups=default failover=false pace=real\n" +
+    "cluster version=current standby=true workers=false backups=default failover=false pace=real network=subnet firewall=none runtime=hollow\n" +
       "kill host=leader seconds=45 after=0 & revoke used=false after=0 interrupt=0\n",
   );
 });

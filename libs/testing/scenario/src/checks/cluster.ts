@@ -42,7 +42,7 @@ export async function checkServers({ servers, time, model }: Site): Promise<void
   await together(servers.map(check));
 }
 
-export function checkAddresses({ servers, time, world }: Site): Promise<void> {
+export function checkAddresses({ servers, time, world, hasVirtualIp }: Site): Promise<void> {
   return time.within(settleSeconds, "status is true", async () => {
     const holders: string[] = [];
     for (const { name, machine, output } of servers) {
@@ -56,8 +56,19 @@ export function checkAddresses({ servers, time, world }: Site): Promise<void> {
       });
       expect(statusCode === 200, `${name} is "ready at ${url}", which responds with ${statusCode}`);
     }
-    expect(holders.length === 1, `the virtual IP is held by ${holders.join(" and ") || "no server"}`);
+    expect(
+      holders.length === (hasVirtualIp ? 1 : 0),
+      `the virtual IP is held by ${holders.join(" and ") || "no server"}`,
+    );
   });
+}
+
+/** No host has taken another of its machine's addresses, such as the public one. */
+export async function checkOwnAddresses({ hosts }: Site): Promise<void> {
+  for (const { name, machine } of hosts) {
+    const { address } = JSON.parse(await machine.read("data/host.json")) as { readonly address: string };
+    demand(address === machine.address, "no silent substitute", `${name} has moved to ${address}`);
+  }
 }
 
 export async function checkSettings(site: Site): Promise<void> {

@@ -1,9 +1,10 @@
-// Promise 12. It reads from each machine's logs which hollow containers run there, so it also sees one that is cut off.
+// Promise 12. It finds a machine's hollow containers in its logs and its real ones in its cgroups, so it also sees one that is cut off.
 import type { Step } from "../scenario.ts";
 import type { Cloud } from "../site/cloud.ts";
 import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { kindOf } from "../steps/kinds.ts";
+import { systemOf } from "../steps/operating-system.ts";
 import { demand } from "../violation.ts";
 import { queueNamespace } from "../workload/queue.ts";
 
@@ -67,7 +68,8 @@ export class WriterChecker {
   async #poll(): Promise<string | undefined> {
     const before = new Map([...this.#readings].map(([host, { running }]) => [host, new Set(running)]));
     const started = new Map<Host, readonly string[]>();
-    for (const host of this.#hosts) started.set(host, await this.#read(host));
+    for (const host of this.#hosts)
+      started.set(host, await (this.#site.hasContainers ? this.#inspect(host) : this.#read(host)));
     for (const [host, pods] of started) {
       for (const pod of pods) {
         // It ran there before this start and after it.
@@ -80,6 +82,14 @@ export class WriterChecker {
       }
     }
     return undefined;
+  }
+
+  /** @returns the pods that have started since the last call */
+  async #inspect(host: Host): Promise<readonly string[]> {
+    const pods = [...(await systemOf(host).runningPods())].filter((name) => name.startsWith("queue-"));
+    const before = this.#readings.get(host)?.running;
+    this.#readings.set(host, { length: 0, running: new Set(pods) });
+    return pods.filter((name) => before?.has(name) !== true);
   }
 
   /** Hollow containers end with their kubelet. @returns the pods that have started since the last call */
@@ -125,6 +135,6 @@ function lapsesOfMember(log: string): number {
 
 /** In all other steps every machine stays on, and keeps its link. */
 function mayIsolateNode({ kind }: Step): boolean {
-  const harmless = ["full-disk", "unmounted-disk", "wrong-clock", "bucket-outage", "slow-provider"];
+  const harmless = ["full-disk", "unmounted-disk", "wrong-clock", "bucket-outage", "slow-provider", "restart-service"];
   return kindOf(kind).isAccident ? !harmless.includes(kind) : ["recover", "rebuild", "remove"].includes(kind);
 }

@@ -38,7 +38,7 @@ export class Cloud {
       const host = await site.newHost("p", "agent");
       this.machines.set(name, host);
       await host.machine.write("agent.yaml", input);
-      host.launch("--config=agent.yaml", "--runtime=hollow");
+      host.launch("--config=agent.yaml", ...site.runtimeFlags, ...site.addressFlags(host));
     } else {
       await this.machines.get(name)?.machine.destroy();
       this.machines.delete(name);

@@ -57,7 +57,7 @@ export class Host {
   launch(...flags: string[]): void {
     if (this.isRunning) return;
     if (flags.length > 0 || this.output.includes(" is ready")) this.#firstFlags = flags;
-    this.#service = this.machine.launch([this.role, ...this.#firstFlags]);
+    this.#service = this.machine.startService(this.role, this.#firstFlags);
     this.#around.say(
       `${this.name}$ triarch ${[this.role, ...this.#firstFlags].join(" ").replace(/triarch1:\S+/, "TOKEN")} &`,
     );

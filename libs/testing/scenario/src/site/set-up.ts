@@ -1,4 +1,5 @@
 import { scheduleDrill } from "../workload/drill.ts";
+import { deployMesh } from "../workload/mesh.ts";
 import { deployQueue } from "../workload/queue.ts";
 import { deployShop } from "../workload/shop.ts";
 import { deployStorefront, loadBalancerPool } from "../workload/storefront.ts";
@@ -16,7 +17,7 @@ export async function setUp(site: Site): Promise<void> {
   // The longest accidents outlast `--server-replace-after`.
   await first.start(
     "--cluster-init",
-    `--virtual-ip=${world.virtualIp}`,
+    site.hasVirtualIp ? `--virtual-ip=${world.virtualIp}` : `--bind-address=${first.machine.address}`,
     "--server-replace-after=30s",
     `--load-balancer-pool=${loadBalancerPool}`,
     ...(site.topology.failover ? ["--node-failover=10s"] : []),
@@ -32,6 +33,7 @@ export async function setUp(site: Site): Promise<void> {
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
     await deployStorefront(site);
+    if (site.hasContainers) await deployMesh(site);
     if (site.topology.failover) await deployQueue(site);
   });
   if (topology.backups === "default") return;

@@ -83,10 +83,33 @@ export class Site implements Surroundings {
     return this.named("a1");
   }
 
+  /** ARP moves it, which needs one subnet. */
+  get hasVirtualIp(): boolean {
+    return this.topology.network === "subnet";
+  }
+
+  get joinAddress(): string {
+    return this.hasVirtualIp ? this.world.virtualIp : this.server.machine.address;
+  }
+
+  get hasContainers(): boolean {
+    return this.topology.runtime !== "hollow";
+  }
+
+  /** A host detects a real runtime by itself. */
+  get runtimeFlags(): string[] {
+    return this.hasContainers ? [] : ["--runtime=hollow"];
+  }
+
+  /** For a join. The last release would take the default route's address. */
+  addressFlags({ machine }: Host): string[] {
+    return this.model.version === "released" && !this.hasVirtualIp ? [`--bind-address=${machine.address}`] : [];
+  }
+
   /** For the first start of a server. */
   get serverFlags(): string[] {
     return [
-      "--runtime=hollow",
+      ...this.runtimeFlags,
       `--providers-dir=${this.world.providersDir}`,
       ...(this.topology.workers ? ["--worker"] : []),
     ];
@@ -117,7 +140,7 @@ export class Site implements Surroundings {
     const host = await this.newHost(role.charAt(0), role);
     await host.machine.write("token", token);
     this.hosts.add(host);
-    const common = role === "server" ? this.serverFlags : ["--runtime=hollow"];
-    await host.start("--join", this.world.virtualIp, "--token-file=token", ...common, ...flags);
+    const common = role === "server" ? this.serverFlags : this.runtimeFlags;
+    await host.start("--join", this.joinAddress, "--token-file=token", ...common, ...this.addressFlags(host), ...flags);
   }
 }

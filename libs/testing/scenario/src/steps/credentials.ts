@@ -41,14 +41,14 @@ export const credentials = {
     choices: { role: ["agent", "server"] },
     uses: ["revocations"],
     async run({ role }, { site, operate }) {
-      const { server, world } = site;
+      const { server } = site;
       const token = await server.query("token", "create", "--role", role);
       const [, id = ""] = /(\w+)\.\w+$/.exec(token) ?? [];
       await operate(server, "token", "delete", id);
       const newHost = await site.newHost("x", role);
       await newHost.machine.write("token", token);
       const { exitCode, output } = await newHost.attempt(
-        [role, "--join", world.virtualIp, "--token-file=token", "--runtime=hollow"],
+        [role, "--join", site.joinAddress, "--token-file=token", "--runtime=hollow"],
         20,
       );
       await newHost.machine.destroy();

@@ -8,6 +8,7 @@ import { lostMachine } from "./lost-machine.ts";
 import { lostVolume } from "./lost-volume.ts";
 import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
+import { operatingSystem } from "./operating-system.ts";
 import { pools } from "./pools.ts";
 import { recoveryKeys } from "./recovery-keys.ts";
 import { rehearsal } from "./rehearsal.ts";
@@ -33,9 +34,12 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
   }),
 );
 
+export const labKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries(operatingSystem));
+
 export function kindOf(name: string): StepKind {
-  const kind = stepKinds.get(name);
-  if (kind === undefined) throw new Error(`"${name}" is no step; use ${[...stepKinds.keys()].join(", ")}`);
+  const kind = stepKinds.get(name) ?? labKinds.get(name);
+  if (kind === undefined)
+    throw new Error(`"${name}" is no step; use ${[...stepKinds.keys(), ...labKinds.keys()].join(", ")}`);
   return kind;
 }
 

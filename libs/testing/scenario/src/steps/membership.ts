@@ -46,7 +46,8 @@ export const membership = {
       if ((failuresTolerated ?? 0) < 1) return site.say("skipped: no failure is tolerated");
       const server = roles[host];
       // Both are allowed: a configuration file may still name a token.
-      const flags = host === "follower" ? ["--join", site.world.virtualIp, "--token-file=token"] : [];
+      const target = site.hasVirtualIp ? site.world.virtualIp : roles.leader.machine.address;
+      const flags = host === "follower" ? ["--join", target, "--token-file=token"] : [];
       if (flags.length > 0) await server.machine.write("token", await server.query("token", "create", "--role=server"));
       await server.stop();
       await server.start("--rejoin", ...flags);

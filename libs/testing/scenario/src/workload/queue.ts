@@ -2,6 +2,7 @@
 import { patienceSeconds } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { expect } from "../violation.ts";
+import { idleContainer } from "./image.ts";
 
 export const queueNamespace = "queue";
 const setsPath = `/apis/apps/v1/namespaces/${queueNamespace}/statefulsets`;
@@ -19,7 +20,7 @@ export async function deployQueue({ server }: Site): Promise<void> {
   const pod = {
     terminationGracePeriodSeconds: 1,
     topologySpreadConstraints: [spread],
-    containers: [{ name: "queue", image: "queue" }],
+    containers: [{ name: "queue", ...idleContainer }],
   };
   const spec = {
     replicas,

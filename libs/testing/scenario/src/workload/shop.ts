@@ -2,6 +2,7 @@
 import { patienceSeconds } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { expect } from "../violation.ts";
+import { idleContainer } from "./image.ts";
 
 export const shopPath = "/api/v1/namespaces/shop";
 const setsPath = "/apis/apps/v1/namespaces/shop/statefulsets";
@@ -14,7 +15,7 @@ export async function deployShop(site: Site): Promise<void> {
   const pod = {
     nodeSelector: { "kubernetes.io/hostname": agent.name },
     terminationGracePeriodSeconds: 0,
-    containers: [{ name: "db", image: "db", volumeMounts: [{ name: "data", mountPath: "/data" }] }],
+    containers: [{ name: "db", ...idleContainer, volumeMounts: [{ name: "data", mountPath: "/data" }] }],
   };
   const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
   const spec = {

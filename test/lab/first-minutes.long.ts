@@ -1,0 +1,62 @@
+// What a newcomer does on one machine that already has a firewall or a runtime.
+import t from "tap";
+import { hostPackages, needsLab } from "@triarch/lab";
+import { blockWith } from "../docs/install-guide.ts";
+import { patienceMs } from "../hosts/test-host.ts";
+import { needs, needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
+import { openFirewall } from "./firewalls.ts";
+import { HostLab } from "./host-lab.ts";
+import { dataDir, type LabHost } from "./lab-host.ts";
+
+const timeout = 900_000;
+const options = { timeout, skip: await needs(needsLab(), needsKubectl()) };
+const address = "192.0.2.11";
+
+/** Runs the install guide's workload. @returns what a pod gets from its Service, by name */
+async function serve(host: LabHost, kubeconfig = `${dataDir}/kubeconfig`): Promise<string> {
+  await host.run(blockWith("create deployment hello").replace(`${dataDir}/kubeconfig`, kubeconfig));
+  const request = "kubectl exec deployment/hello -- timeout 5 wget -qO- http://hello.default.svc.cluster.local/";
+  return until("DNS and the Service from a pod", patienceMs, () => host.run(request, { KUBECONFIG: kubeconfig }));
+}
+
+t.setTimeout(5 * timeout);
+
+for (const firewall of ["ufw", "firewalld"] as const) {
+  t.test(`sudo triarch up behind ${firewall}`, options, async (t) => {
+    const host = await (await HostLab.of(t)).addHost("laptop", address, { firewall });
+    await host.run("useradd --create-home user; echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user");
+    const asUser = (command: string) => host.run(`cd ~user; runuser -u user -- ${command} 2>&1`);
+    const output = await asUser("sudo triarch up --detach --masters 1");
+    t.comment("%s", output);
+    const [, kubeconfig = ""] = /KUBECONFIG=(\S+)/.exec(output) ?? [];
+    t.match(await asUser(`kubectl --kubeconfig ${kubeconfig} get nodes`), /^w2 +Ready/m);
+    t.match(await serve(host, kubeconfig), /^hello-/);
+    await asUser("sudo triarch down");
+    t.notMatch(
+      await host.run(firewall === "ufw" ? "iptables-save" : "firewall-cmd --get-active-zones"),
+      /\btri\w{6}\b/,
+    );
+  });
+
+  t.test(`a server behind ${firewall}`, options, async (t) => {
+    const host = await (await HostLab.of(t)).addHost("s1", address, { firewall });
+    t.match(await host.triarch("doctor"), new RegExp(`^${firewall} +warning`, "m"));
+    await openFirewall(host, firewall);
+    await host.run(blockWith("--cluster-init"));
+    t.match(await host.triarch("doctor"), new RegExp(`^${firewall} +ok`, "m"));
+    t.match(await serve(host), /^hello-/);
+  });
+}
+
+t.test("the package keeps an existing containerd", options, async (t) => {
+  const lab = await HostLab.of(t);
+  const mirrored = [...hostPackages, "docker.io"];
+  const host = await lab.addHost("s1", address, { runtime: "containerd", version: "none", mirrored });
+  await host.upload(await lab.packages.debOf("current"));
+  await host.machine.run(blockWith("apt-get install"), { input: "y\n" });
+  await t.rejects(host.run("command -v dockerd"));
+  await host.run(blockWith("--cluster-init"));
+  t.match(await host.kubectl("get", "nodes", "-o", "wide"), /containerd:\/\/v?2\./);
+  t.match(await serve(host), /^hello-/);
+});

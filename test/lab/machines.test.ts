@@ -1,0 +1,82 @@
+// The lab's own promises, without triarch.
+import { existsSync, readFileSync } from "node:fs";
+import t from "tap";
+import { Lab, needsLab, type LabMachine } from "@triarch/lab";
+import { startProgram } from "../support/command.ts";
+import { until } from "../support/until.ts";
+
+const timeout = 900_000;
+const options = { timeout, skip: await needsLab() };
+
+async function reaches(from: LabMachine, address: string): Promise<boolean> {
+  return (await from.attempt(`busybox ping -c 1 -W 1 ${address}`)).exitCode === 0;
+}
+
+t.setTimeout(timeout);
+
+t.test("a machine", options, async (t) => {
+  await using lab = await Lab.create({ network: "routed" });
+  const first = await lab.addMachine({ name: "first", address: "192.0.2.11", runtime: "docker" });
+  const second = await lab.addMachine({ name: "second", address: "192.0.2.12", runtime: "docker" });
+  const returns = () => until("a ping", 30_000, async () => (await reaches(second, first.address)) || undefined);
+
+  await t.test("boots systemd and a current Docker, on two networks", { timeout }, async (t) => {
+    t.equal(await first.run("hostname; systemctl is-system-running --wait"), "first\nrunning");
+    const engine = await first.run("docker info --format '{{.ServerVersion}} {{.CgroupDriver}} v{{.CgroupVersion}}'");
+    t.ok(Number.parseInt(engine) >= 28, engine);
+    t.match(engine, "systemd v2");
+    t.match(await first.run("ip -4 address show eth0; ip route show default"), /mtu 1280.*\/32 .*default .* eth1/s);
+    t.ok(await returns());
+    t.ok(await reaches(second, first.publicAddress));
+  });
+
+  await t.test("has no access to the outer machine's settings and devices", { timeout }, async (t) => {
+    t.equal(
+      await first.run("find /proc/sys/vm /sys/kernel/mm -type f -writable; find /dev -type b -o -name 'watchdog*'"),
+      "",
+    );
+    t.notMatch(await first.run("setpriv --dump"), /sys_time|sys_module/);
+    t.notMatch(readFileSync("/proc/mounts", "utf8"), lab.folder);
+  });
+
+  await t.test("is silent while it is paused or unplugged", { timeout }, async (t) => {
+    await first.pause();
+    t.notOk(await reaches(second, first.address));
+    await first.resume();
+    t.ok(await returns());
+    await first.unplug();
+    t.notOk(await reaches(second, first.publicAddress));
+    await first.plug();
+    t.ok(await returns());
+  });
+
+  await t.test("keeps only its disk through a reboot, and goes back to an image", { timeout }, async (t) => {
+    const bootId = () => first.run("cat /proc/sys/kernel/random/boot_id");
+    const notes = () => first.run("grep -sh . note /usr/note /run/note || true");
+    const before = await bootId();
+    await first.run("echo old | tee note /usr/note");
+    await first.saveImage();
+    await first.run("echo new | tee note /usr/note /run/note");
+    await first.reboot();
+    t.not(await bootId(), before);
+    t.equal(await notes(), "new\nnew");
+    await first.revert();
+    t.equal(await notes(), "old\nold");
+    t.ok(await returns());
+  });
+});
+
+t.test("a lab is removed when its owner is killed", options, async (t) => {
+  const program = `const lab = await (await import("@triarch/lab")).Lab.create();
+    const { cgroup } = await lab.addMachine({ name: "left", address: "192.0.2.11" });
+    console.log(JSON.stringify([lab.folder, cgroup.folder]));`;
+  const owner = startProgram(process.execPath, ["--input-type=module", "--eval", program], {
+    cwd: import.meta.dirname,
+  });
+  t.teardown(() => owner.signal("SIGKILL"));
+  await owner.waitForOutput("]\n", timeout);
+  const folders = JSON.parse(owner.output()) as string[];
+  t.ok(folders.every(existsSync));
+  owner.signal("SIGKILL");
+  t.ok(await until("its removal", 60_000, async () => !folders.some(existsSync) || undefined));
+});

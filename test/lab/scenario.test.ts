@@ -1,0 +1,3 @@
+import { integrationCase, testCases } from "./cases.ts";
+
+testCases([integrationCase]);

@@ -1,0 +1,3 @@
+import { longCases, testCases } from "./cases.ts";
+
+testCases(longCases);

@@ -1,0 +1,42 @@
+import { readFile } from "node:fs/promises";
+import type { LabMachine } from "@triarch/lab";
+import type { OperatingSystem, SystemService, Topology, Undo } from "@triarch/scenario";
+
+export class RealSystem implements OperatingSystem {
+  readonly reboot: () => Promise<void>;
+  readonly #machine: LabMachine;
+  readonly #topology: Topology;
+
+  constructor(machine: LabMachine, topology: Topology, reboot: () => Promise<void>) {
+    this.#machine = machine;
+    this.#topology = topology;
+    this.reboot = reboot;
+  }
+
+  async removeAddress(): Promise<Undo> {
+    const isVpn = this.#topology.network === "vpn";
+    await this.#machine.run(isVpn ? "systemctl stop vpn" : "networkctl down eth0");
+    return async () => {
+      await this.#machine.run(isVpn ? "systemctl start vpn" : "networkctl up eth0");
+    };
+  }
+
+  async restart(service: SystemService): Promise<void> {
+    const { firewall, runtime } = this.#topology;
+    const unit = { firewall, runtime, network: "systemd-networkd" }[service];
+    if (unit !== "none" && unit !== "hollow") await this.#machine.run(`systemctl restart ${unit}`);
+  }
+
+  /** Each runtime gives a container its pod's name as HOSTNAME. */
+  async runningPods(): Promise<ReadonlySet<string>> {
+    const names = new Set<string>();
+    for (const pid of await this.#machine.cgroup.child("kubepods.slice").pids()) {
+      const variables = await readFile(`/proc/${pid}/environ`, "utf8").catch(() => "");
+      const name = variables.split("\0").find((variable) => variable.startsWith("HOSTNAME="));
+      // A sandbox lacks the Services' variables.
+      if (name !== undefined && variables.includes("KUBERNETES_SERVICE_HOST="))
+        names.add(name.slice("HOSTNAME=".length));
+    }
+    return names;
+  }
+}
