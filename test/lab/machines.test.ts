@@ -57,7 +57,9 @@ t.test("a machine", options, async (t) => {
     await first.run("echo old | tee note /usr/note");
     await first.saveImage();
     await first.run("echo new | tee note /usr/note /run/note");
+    const session = first.attempt("sleep 600");
     await first.reboot();
+    t.not((await session).exitCode, 0, "a command ends with its machine");
     t.not(await bootId(), before);
     t.equal(await notes(), "new\nnew");
     await first.revert();

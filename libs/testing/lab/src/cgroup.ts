@@ -41,9 +41,20 @@ export class Cgroup {
     for await (const file of glob(join(this.folder, "**/cgroup.procs"))) {
       // A cgroup may be removed in between.
       const lines = await readFile(file, "utf8").catch(() => "");
-      pids.push(...lines.split("\n").filter(Boolean).map(Number));
+      pids.push(...lines.split("\n").map(Number));
     }
-    return pids;
+    // A process of another pid namespace is listed as 0.
+    return pids.filter((pid) => pid > 0);
+  }
+
+  async signal(name: NodeJS.Signals): Promise<void> {
+    for (const pid of await this.pids()) {
+      try {
+        process.kill(pid, name);
+      } catch {
+        // It has just exited.
+      }
+    }
   }
 
   async freeze(): Promise<void> {

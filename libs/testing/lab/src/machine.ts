@@ -1,10 +1,9 @@
 // A machine boots systemd in namespaces of its own. Each boot has new ones, with a new boot id and an uptime from zero.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { uptime } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { assert } from "@triarch/base";
+import { assert, assertDefined } from "@triarch/base";
 import { tryCommand, type CommandOptions, type CommandResult } from "@triarch/machine";
 import type { Cgroup } from "./cgroup.ts";
 import { home, type Disk, type Identity } from "./disk.ts";
@@ -17,6 +16,7 @@ import { scriptFile } from "./scripts.ts";
 const commandTimeoutMs = 600_000;
 const bootTimeoutMs = 180_000;
 const pollMs = 50;
+const shutdownPollMs = 250;
 /** Namespaces do not confine these. */
 const confined = ["setpriv", "--bounding-set=-sys_time,-sys_module,-sys_rawio,-mac_admin,-audit_control,-syslog"];
 const environment = [`HOME=${home}`, "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/opt/bin", "LANG=C.UTF-8"];
@@ -24,7 +24,7 @@ const environment = [`HOME=${home}`, "PATH=/usr/local/sbin:/usr/local/bin:/usr/s
 interface Boot {
   /** Of systemd, outside the machine. */
   readonly pid: string;
-  readonly ended: Promise<unknown>;
+  readonly child: ChildProcess;
 }
 
 export class LabMachine {
@@ -106,7 +106,6 @@ export class LabMachine {
     ];
     const boot = [scriptFile("boot"), this.disk.folder, this.disk.image];
     const child = spawn("env", [...this.#router.enterMounts, ...this.cgroup.enter, ...unshare, ...confined, ...boot]);
-    const ended = once(child, "exit");
     const pid = await firstLineOf(child, this.name);
     child.stderr.pipe(process.stderr, { end: false });
     await this.#links.create(pid);
@@ -115,10 +114,10 @@ export class LabMachine {
     // Until systemd listens, the namespaces may still have the outer machine's root.
     const marks = ["run/boot_id", "run/systemd/private"].map((file) => `/proc/${pid}/root/${file}`);
     for (let waitedMs = 0; !marks.every((file) => existsSync(file)); waitedMs += pollMs) {
-      assert(child.exitCode === null && waitedMs < bootTimeoutMs, `systemd starts on ${this.name}`);
+      assert(isRunning(child) && waitedMs < bootTimeoutMs, `systemd starts on ${this.name}`);
       await delay(pollMs);
     }
-    this.#boot = { pid, ended };
+    this.#boot = { pid, child };
     await this.run("until systemctl -q is-active multi-user.target; do sleep 0.2; done", { timeoutMs: bootTimeoutMs });
   }
 
@@ -133,11 +132,16 @@ export class LabMachine {
 
   /** In order, as `systemctl poweroff` does. */
   async shutDown(): Promise<void> {
-    const ended = this.#boot?.ended;
+    const { child } = assertDefined(this.#boot, `${this.name} is on`);
     // The shutdown may end this command.
-    const { stderr } = await this.attempt("systemctl poweroff");
-    const outcome = await Promise.race([ended, delay(bootTimeoutMs, "late", { ref: false })]);
-    if (outcome === "late") throw new Error(`${this.name} has not shut down. ${stderr}`);
+    const command = this.attempt("systemctl poweroff");
+    for (let waitedMs = 0; isRunning(child); waitedMs += shutdownPollMs) {
+      assert(waitedMs < bootTimeoutMs, `${this.name} shuts down`);
+      // systemd suspends the last processes before it kills them. Their nsenter then suspends itself, and does not reap them.
+      await this.cgroup.child("init.scope").signal("SIGCONT");
+      await delay(shutdownPollMs);
+    }
+    await command;
     await this.cutPower();
   }
 
@@ -180,4 +184,8 @@ export class LabMachine {
     await this.disk.revert();
     await this.powerOn();
   }
+}
+
+function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === null && signalCode === null;
 }
