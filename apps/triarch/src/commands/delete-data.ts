@@ -2,14 +2,29 @@ import { join } from "node:path";
 import { isCode } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 
-/** The data directory and its `store/` may be mount points, which are emptied and stay. */
-export async function deleteData(platform: Platform, root: string): Promise<void> {
+/**
+ * A data directory that is a link or a mount point is emptied and stays. A link inside it is not followed, because its
+ * target may hold other data too.
+ * @returns the targets of such links
+ */
+export async function deleteData(platform: Platform, root: string): Promise<readonly string[]> {
   const { files } = platform;
-  const isBusy = await isBusyAfter(files.rm(root, { recursive: true, force: true }));
-  if (!isBusy) return;
-  for (const name of await files.readdir(root)) {
-    const path = join(root, name);
-    await (name === "store" ? deleteData(platform, path) : files.rm(path, { recursive: true, force: true }));
+  const links = (await files.readdir(root, { withFileTypes: true })).filter((entry) => entry.isSymbolicLink());
+  // A dangling link has none.
+  const targets = await Promise.all(links.map(({ name }) => files.realpath(join(root, name)).catch(() => [])));
+  await ((await files.lstat(root)).isSymbolicLink() ? empty(platform, root) : remove(platform, root));
+  return targets.flat().filter((target) => files.existsSync(target));
+}
+
+async function remove(platform: Platform, path: string): Promise<void> {
+  if (await isBusyAfter(platform.files.rm(path, { recursive: true, force: true }))) await empty(platform, path);
+}
+
+/** `store/` may be a mount point too. */
+async function empty(platform: Platform, folder: string): Promise<void> {
+  for (const name of await platform.files.readdir(folder)) {
+    const path = join(folder, name);
+    await (name === "store" ? remove(platform, path) : platform.files.rm(path, { recursive: true, force: true }));
   }
 }
 

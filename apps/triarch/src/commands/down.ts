@@ -20,11 +20,13 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
     kind === "local" ? takeDown(spec, paths, { platform }) : cleanUpNodes(topologyOf(directory), { platform }),
   );
   if (options.deleteData === true) {
-    await progress.step(
+    const kept = await progress.step(
       "Deleting data",
       () => deleteData(platform, paths.root),
       () => paths.root,
     );
+    for (const folder of kept)
+      platform.console.error(`warning: only the link to ${folder} was deleted; its data stays`);
     if (kind === "local") await platform.files.rm(sudoKubeconfigPath(paths), { force: true });
   } else {
     platform.console.log(`The data stays in ${paths.root}; \`triarch ${startCommands[kind]}\` starts it again.`);
