@@ -2,23 +2,14 @@
 import t from "tap";
 import { hostPackages, needsLab } from "@triarch/lab";
 import { blockWith } from "../docs/install-guide.ts";
-import { patienceMs } from "../hosts/test-host.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
-import { until } from "../support/until.ts";
 import { openFirewall } from "./firewalls.ts";
 import { HostLab } from "./host-lab.ts";
-import { dataDir, type LabHost } from "./lab-host.ts";
+import { serve } from "./workload.ts";
 
 const timeout = 900_000;
 const options = { timeout, skip: await needs(needsLab(), needsKubectl()) };
 const address = "192.0.2.11";
-
-/** Runs the install guide's workload. @returns what a pod gets from its Service, by name */
-async function serve(host: LabHost, kubeconfig = `${dataDir}/kubeconfig`): Promise<string> {
-  await host.run(blockWith("create deployment hello").replace(`${dataDir}/kubeconfig`, kubeconfig));
-  const request = "kubectl exec deployment/hello -- timeout 5 wget -qO- http://hello.default.svc.cluster.local/";
-  return until("DNS and the Service from a pod", patienceMs, () => host.run(request, { KUBECONFIG: kubeconfig }));
-}
 
 t.setTimeout(5 * timeout);
 

@@ -75,9 +75,12 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     lastSyncMs: () => Math.min(...proxiers.map((proxier) => proxier.lastSyncMs)),
   };
   const dns = flags.clusterDns.length === 0 ? undefined : clusterDnsLoop(context);
+  const hasRoutes = flags.nodeRoutes || flags.serviceCidr.length > 0;
+  const routes = hasRoutes ? podRoutingLoop(flags, informers, context.prober) : undefined;
   const readyz = [
     { name: "informer-sync", check: () => (synced ? undefined : "informers are not synced") },
     { name: "rules", check: rulesProblem },
+    { name: "routes", check: () => routes?.problem },
     { name: "dns", check: () => dns?.problem },
   ];
   await component.serveHealth(readyz, [], new Map([["/proxyMode", () => "iptables"]]));
@@ -94,7 +97,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
     synced = true;
     logger.info({ node: flags.nodeName }, "informers synced");
     const loops = [...proxiers.map(({ loop }) => loop), connectionResetLoop(context)];
-    if (flags.nodeRoutes || flags.serviceCidr.length > 0) loops.push(podRoutingLoop(flags, informers, context.prober));
+    if (routes !== undefined) loops.push(routes);
     if (probesPaths(flags)) loops.push(context.prober.loop);
     if (flags.networkPolicy) loops.push(networkPolicyLoop(context));
     running.push(...loops.map((loop) => loop.run(component)));

@@ -1,6 +1,7 @@
 // `triarch service`: systemd units. The host is enrolled first, so that the unit needs no token and no settings.
 import { join, resolve } from "node:path";
 import {
+  awaitProxy,
   enroll,
   hostOptions,
   readConfigFile,
@@ -97,8 +98,11 @@ async function startHost(
     { platform },
   );
   const follow = `\`journalctl -fu ${unit}\``;
-  if (outcome.kind === "ready")
+  if (outcome.kind === "ready") {
+    for (const problem of await awaitProxy(platform, hostPaths(dataDir), signal))
+      platform.console.error(`warning: ${printable(problem)}; run \`triarch doctor\``);
     return platform.console.log(`The ${printable(outcome.status)}. Its log is in ${follow}.`);
+  }
   if (outcome.kind === "waiting") {
     if (timeoutMs === 0) return platform.console.log(`Started it. Follow it with ${follow}.`);
     throw new OperationError(signal.aborted ? "interrupted" : "timeout", `${unit} is not ready yet`, {

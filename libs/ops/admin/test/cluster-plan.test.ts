@@ -29,6 +29,10 @@ t.test("each failure gets its own cause", async (t) => {
 t.test("in a large cluster the work per host is bounded, and every node is tested", async (t) => {
   const large = { ...cluster, servers: [], nodes: Array.from({ length: 100 }, (_, i) => node(i)) };
   const targets = large.nodes.map(({ name }) => new Set(workerProbes(name, large).map(({ target }) => target)));
+  t.ok(
+    large.nodes.every(({ name }, i) => targets[i]?.delete(name)),
+    "each also tests a pod of its own node",
+  );
   t.same([...new Set(targets.map(({ size }) => size))], [nodesPerHostMax]);
   t.equal(new Set(targets.flatMap((some) => [...some])).size, 100);
 });

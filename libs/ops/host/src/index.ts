@@ -5,6 +5,7 @@ export { advisory, check, requirePassed, type Check } from "./machine/check.ts";
 export { checkModules, checkPorts, checkSystem } from "./machine/checks.ts";
 export { withDetectedRuntime } from "./machine/cri-checks.ts";
 export { checkDiskLatency, checkSurroundings } from "./machine/environment-checks.ts";
+export { awaitProxy, checkProxy, isProxy } from "./machine/proxy-health.ts";
 export { startUnit, systemctl, systemctlOn } from "./machine/systemd-start.ts";
 export { checkDockerEngine } from "./machine/worker-checks.ts";
 export { cleanUpNodes } from "./machine/clean-up.ts";

@@ -10,6 +10,7 @@ export { SupervisedProcess } from "./processes/child-process.ts";
 export { isCrashLooping, logTail, requireNoCrashLoop } from "./processes/crash-loop.ts";
 export { rotateLog } from "./processes/log-rotation.ts";
 export {
+  socketPath,
   stopOrder,
   supervisorPaths,
   type LeaseCandidate,

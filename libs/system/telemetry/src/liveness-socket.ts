@@ -24,7 +24,8 @@ export function serveLiveness(
       const problem = condition.check();
       return problem === undefined ? [] : [{ name: condition.name, problem }];
     });
-    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ failures }));
+    const body = { failures, checkCount: readyz().length };
+    response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));
   });
   server.on("connection", (socket) => socket.unref());
   // A full disk must not stop the component. It only runs unwatched.

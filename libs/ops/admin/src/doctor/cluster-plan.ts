@@ -38,7 +38,12 @@ export function serverProbes(name: string, cluster: ProbedCluster): readonly Pla
 /** They run in a pod, whose traffic to other hosts has its node's address. */
 export function workerProbes(name: string, cluster: ProbedCluster): readonly PlannedProbe[] {
   const others = cluster.servers.filter((server) => server.name !== name);
-  return [...others.flatMap((server) => serverPorts(server, [])), ...followingNodes(name, cluster).flatMap(nodeProbes)];
+  const neighbour = cluster.nodes.filter((node) => node.name === name).flatMap(podProbes);
+  return [
+    ...others.flatMap((server) => serverPorts(server, [])),
+    ...followingNodes(name, cluster).flatMap(nodeProbes),
+    ...neighbour,
+  ];
 }
 
 function serverPorts({ name, apiUrl }: ServerEndpoint, storeUrls: readonly string[]): PlannedProbe[] {
@@ -52,9 +57,16 @@ function nodePort({ name, address }: ProbedNode, port: number): PlannedProbe {
 }
 
 function nodeProbes(node: ProbedNode): PlannedProbe[] {
+  return node.podIp === undefined ? [] : [nodePort(node, proxyHealthPort), ...podProbes(node)];
+}
+
+function podProbes(node: ProbedNode): PlannedProbe[] {
   if (node.podIp === undefined) return [];
   const pod = { subject: "pod", target: node.name, host: node.podIp, port: podPort } as const;
-  return [nodePort(node, proxyHealthPort), { ...pod, kind: "connect" }, { ...pod, kind: "download" }];
+  return [
+    { ...pod, kind: "connect" },
+    { ...pod, kind: "download" },
+  ];
 }
 
 function followingNodes(name: string, { nodes }: ProbedCluster): readonly ProbedNode[] {
@@ -73,13 +85,16 @@ export function pairChecks(
   return [...new Set(probes.map(({ target }) => target))].map((target) => {
     const name = `${source} to ${target}`;
     const own = probes.filter((probe) => probe.target === target);
+    const isOwnNode = own.every(({ subject }) => subject === "pod");
     const failed = probes.filter((probe, i) => probe.target === target && passed[i] !== true);
     const problems: (readonly [problem: string, remedy: string])[] = [];
     const ports = failed.filter(({ subject }) => subject === "port").map(({ port }) => `${port}/tcp`);
     if (ports.length > 0)
       problems.push([`cannot connect to ${ports.join(", ")}`, `check that ${target} runs, and its firewall`]);
     if (failed.some(({ subject, kind }) => subject === "pod" && kind === "connect")) {
-      const remedy = `allow ${vxlanPort}/udp between the hosts, and do not use --pod-routing direct in a cloud`;
+      const remedy = isOwnNode
+        ? "a firewall drops forwarded packets; run `triarch doctor` there"
+        : `allow ${vxlanPort}/udp between the hosts, and do not use --pod-routing direct in a cloud`;
       problems.push(["pods are unreachable", remedy]);
     } else if (failed.some(({ kind }) => kind === "download")) {
       problems.push([
@@ -88,7 +103,7 @@ export function pairChecks(
       ]);
     }
     const detail = own.some(({ subject }) => subject === "pod") ? "ports, pod traffic, MTU" : "ports";
-    if (problems.length === 0) return { name, result: "ok", detail };
+    if (problems.length === 0) return { name, result: "ok", detail: isOwnNode ? "pod traffic" : detail };
     const joined = (i: 0 | 1): string => problems.map((pair) => pair[i]).join("; ");
     return check(name, false, joined(0), joined(1));
   });

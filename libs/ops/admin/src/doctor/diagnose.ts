@@ -7,9 +7,11 @@ import {
   checkAccidentalMove,
   checkDiskLatency,
   checkPorts,
+  checkProxy,
   checkSurroundings,
   checkSystem,
   discoverCa,
+  isProxy,
   outlineOf,
   withDetectedRuntime,
   type Check,
@@ -55,15 +57,23 @@ async function checkNewHost(platform: Platform, intended: IntendedHost, root: st
   );
   const outline = await outlineOf({ role: intended.role ?? "server", settings }, { platform });
   const identity: Check = { name: "name and address", result: "ok", detail: `${outline.name}, ${outline.address}` };
-  return [identity, ...(await checkPorts(outline, { platform })), ...(await checkMachine(platform, outline, root))];
+  return [
+    identity,
+    ...(await checkPorts(outline, { platform })),
+    ...(await checkMachine(platform, outline, { root, isNew: true })),
+  ];
 }
 
-async function checkMachine(platform: Platform, host: HostOutline, root: string): Promise<readonly Check[]> {
+async function checkMachine(
+  platform: Platform,
+  host: HostOutline,
+  { root, isNew }: { readonly root: string; readonly isNew: boolean },
+): Promise<readonly Check[]> {
   const disk = host.role === "server" ? [await checkDiskLatency(root, undefined, { platform })] : [];
   return [
     ...(await checkSystem(host, root, { platform })),
     ...disk,
-    ...(await checkSurroundings(host, undefined, { platform })),
+    ...(await checkSurroundings(host, undefined, { platform, isNew })),
   ];
 }
 
@@ -93,6 +103,9 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
       "run `triarch certs rotate`",
     ),
   ];
+  // A warning, because a proxy that has just started fails them too.
+  for (const proxy of processes?.filter(isProxy) ?? [])
+    checks.push(...(await checkProxy(platform, directory.paths, proxy)).map(advisory));
   if (directory.kind === "local") {
     const settings = { ...topology.settings, runtime: topology.runtime };
     return [
@@ -107,7 +120,7 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
     ...checks,
     ...ports,
     ...checkAccidentalMove(directory.spec, platform),
-    ...(await checkMachine(platform, directory.spec, root)),
+    ...(await checkMachine(platform, directory.spec, { root, isNew: false })),
     ...(await checkServers(platform, directory)),
   ];
 }

@@ -1,4 +1,4 @@
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 export const localDataDir = ".triarch";
 const systemDataDir = "/var/lib/triarch";
@@ -21,5 +21,19 @@ export function defaultDataDir({ platform = systemPlatform }: OnPlatform = {}): 
 /** What `doctor` checks without --data-dir: an existing cluster, else the disk that a new host would use. */
 export function defaultDoctorDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
   const existing = defaultDataDir({ platform });
-  return platform.files.existsSync(existing) ? existing : defaultHostDataDir({ platform });
+  return platform.files.existsSync(existing) ? existing : (unitDataDir(platform) ?? defaultHostDataDir({ platform }));
+}
+
+/** That of an installed unit, unless the environment names one or the unit has quoted it. */
+function unitDataDir({ files, process }: Platform): string | undefined {
+  const unit = ["server", "agent"]
+    .map((role) => `/etc/systemd/system/triarch-${role}.service`)
+    .find((file) => files.existsSync(file));
+  if (unit === undefined || process.env["TRIARCH_DATA_DIR"]) return undefined;
+  try {
+    return /^ExecStart=.* --data-dir (\/\S+)/m.exec(files.readFileSync(unit, "utf8"))?.[1];
+  } catch {
+    // Every command computes this default, also for a user who may not read the unit.
+    return undefined;
+  }
 }

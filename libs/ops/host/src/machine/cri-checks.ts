@@ -8,7 +8,8 @@ import { checkPlugin, kubeletArgument } from "./worker-checks.ts";
 
 export async function checkCriRuntime(platform: Platform, host: HostOutline): Promise<readonly Check[]> {
   const endpoint = setting(host.settings, "container-runtime-endpoint") || systemCriEndpoint();
-  const remedy = "start containerd with its CRI plugin enabled, or CRI-O, or set --container-runtime-endpoint";
+  const remedy =
+    'start containerd or CRI-O, or set --container-runtime-endpoint; if /etc/containerd/config.toml has "cri" in disabled_plugins, remove it and restart containerd';
   const responds = check("CRI runtime", await servesCri(endpoint), `no CRI v1 runtime responds at ${endpoint}`, remedy);
   // A third-party network installs its plugins later, and the node's Ready condition names those that are missing.
   if (responds.result !== "ok" || kubeletArgument(host, "cni-conf-dir") !== undefined) return [responds];
@@ -19,7 +20,7 @@ export async function checkCriRuntime(platform: Platform, host: HostOutline): Pr
 /** The runtime runs the plugins, from folders of its own. A warning, because pods with hostNetwork need none. */
 function checkRuntimePlugins(platform: Platform, pluginDirs: readonly string[]): Check {
   const installedDir = findCniPluginDir(undefined, { platform });
-  const remedy = `the runtime cannot give pods a network: set bin_dir to "${installedDir}" in the cni section of containerd's configuration, or add it to CRI-O's plugin_dirs, and restart the runtime`;
+  const remedy = `the runtime cannot give pods a network: set bin_dir to "${installedDir}" (from containerd 2.1 on, add it to bin_dirs) in the cni section of containerd's configuration, or add it to CRI-O's plugin_dirs, and restart the runtime`;
   return {
     ...advisory(checkPlugin(platform, pluginDirs, { plugin: "bridge", remedy })),
     name: "runtime's CNI plugins",
@@ -34,7 +35,10 @@ export async function withDetectedRuntime(
   if (settings.runtime !== undefined) return settings;
   if (setting(settings, "container-runtime-endpoint") !== "") return { ...settings, runtime: "cri" };
   const hasDocker = platform.files.existsSync("/var/run/docker.sock") || (await hasCommand("dockerd", { platform }));
-  return !hasDocker && (await servesCri(systemCriEndpoint())) ? { ...settings, runtime: "cri" } : settings;
+  if (hasDocker) return settings;
+  // One that is stopped, or has its CRI plugin disabled, is still the machine's runtime. Its check names the remedy.
+  const isInstalled = (await hasCommand("containerd", { platform })) || (await hasCommand("crio", { platform }));
+  return isInstalled || (await servesCri(systemCriEndpoint())) ? { ...settings, runtime: "cri" } : settings;
 }
 
 async function servesCri(endpoint: string): Promise<boolean> {

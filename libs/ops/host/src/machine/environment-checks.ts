@@ -8,6 +8,8 @@ import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platfor
 import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkFirewalld, checkUfw, type RunProgram } from "./firewall-checks.ts";
+import { checkForeignRoutes } from "./foreign-routes.ts";
+import { checkForwardRules } from "./forward-rules.ts";
 import { checkRejectRules } from "./reject-rules.ts";
 
 /** Private, shared, loopback and link-local ranges, and those for documentation and benchmarks. */
@@ -29,7 +31,7 @@ function programRunner(platform: Platform): RunProgram {
 export async function checkSurroundings(
   host: HostOutline,
   runProgram?: RunProgram,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform = systemPlatform, isNew = false }: OnPlatform & { readonly isNew?: boolean } = {},
 ): Promise<readonly Check[]> {
   if (host.address.startsWith("127.") || host.address === "::1") return [];
   const run = runProgram ?? programRunner(platform);
@@ -37,6 +39,8 @@ export async function checkSurroundings(
     checkFirewalld(host, run),
     checkUfw(host, run),
     checkRejectRules(host, deviceOf({ interfaces: platform.os.networkInterfaces() }, host.address), run),
+    managesNetwork(host) ? checkForwardRules(host, run) : [],
+    managesNetwork(host) ? checkForeignRoutes(host, { isNew, run }) : [],
     checkTimeSync(run),
     managesNetwork(host) ? checkCloudSetup(run) : [],
   ]);

@@ -3,7 +3,7 @@
 import { tryCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
-const bridge = "cni0";
+export const podBridge = "cni0";
 /** The kernel removes a pod's interface shortly after its container has exited. */
 const attemptsMax = 15;
 const retryMs = 200;
@@ -11,10 +11,10 @@ const retryMs = 200;
 /** Removes the bridge, unless it still has ports, which belong to another node or runtime on this machine. */
 export async function removePodBridge(platform: Platform): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const ports = await tryCommand("ip", ["link", "show", "master", bridge], undefined, { platform });
+    const ports = await tryCommand("ip", ["link", "show", "master", podBridge], undefined, { platform });
     if (ports.exitCode !== 0) return;
     if (ports.stdout.trim() === "")
-      return void (await tryCommand("ip", ["link", "delete", bridge], undefined, { platform }));
+      return void (await tryCommand("ip", ["link", "delete", podBridge], undefined, { platform }));
     await platform.timers.sleep(retryMs);
   }
 }

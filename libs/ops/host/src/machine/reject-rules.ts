@@ -4,6 +4,7 @@ import { containsAddress } from "@triarch/apimachinery";
 import type { HostOutline } from "@triarch/host-files";
 import { advisory, check, type Check } from "./check.ts";
 import { coversPort, hostsPlaceholder, inboundPorts, type RunProgram } from "./firewall-checks.ts";
+import { denyingNftTables } from "./nft-ruleset.ts";
 
 interface AcceptRule {
   /** Addresses or ranges. Empty for any source. */
@@ -66,24 +67,11 @@ function iptablesTables(program: string, listing: string, hosts: string): Table[
 
 function nftTables(ruleset: string, { address }: HostOutline, hosts: string): Table[] {
   const ownFamily = address.includes(":") ? "ip6" : "ip";
-  return [...ruleset.matchAll(/^table (\S+) (\S+) \{\n([^]*?)^\}/gm)].flatMap(([, family = "", name, body = ""]) => {
-    const input = [...body.matchAll(/^\tchain (\S+) \{\n([^]*?)^\t\}/gm)].find(([, , rules = ""]) =>
-      deniesInput(rules),
-    );
-    // iptables and firewalld keep their rules here too, and have checks of their own.
-    const isChecked = name === "firewalld" || (family === ownFamily && name === "filter" && input?.[1] === "INPUT");
-    if (input === undefined || isChecked || !["inet", ownFamily].includes(family)) return [];
-    const accepts = body
-      .split("\n")
-      .filter((line) => / accept\b/.test(line) && !line.includes(" hook "))
-      .map(nftAcceptRule);
-    const remedy = `nft insert rule ${family} ${name} ${input[1]} ${ownFamily} saddr ${hosts} accept`;
-    return [{ title: `nftables table ${name}`, accepts, remedy }];
-  });
-}
-
-function deniesInput(rules: string): boolean {
-  return rules.includes(" hook input ") && /policy drop;|^\t\t(counter .*)?(drop|reject)\b/m.test(rules);
+  return denyingNftTables(ruleset, ownFamily, "input").map(({ name, chainPath, acceptRules }) => ({
+    title: `nftables table ${name}`,
+    accepts: acceptRules.map(nftAcceptRule),
+    remedy: `nft insert rule ${chainPath} ${ownFamily} saddr ${hosts} accept`,
+  }));
 }
 
 function nftAcceptRule(line: string): AcceptRule {

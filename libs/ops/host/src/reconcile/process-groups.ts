@@ -4,12 +4,12 @@ import type { GroupState } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import {
   isCrashLooping,
-  requestJson,
   stopOrder,
   type ProcessSpec,
   type SupervisedProcess,
   type Supervisor,
 } from "@triarch/supervisor";
+import { isProxy, readinessFailures } from "../machine/proxy-health.ts";
 
 type SupervisedGroup = ProcessSpec["group"];
 
@@ -99,7 +99,7 @@ export class ProcessGroups {
   async problems(host: string): Promise<readonly string[]> {
     const children = stopOrder.flatMap((group) => this.#childrenOf(host, group));
     const failing = children.map((child) => child.status).filter(isCrashLooping);
-    const proxies = children.filter(({ spec, status }) => spec.name.endsWith("proxy") && status.state === "running");
+    const proxies = children.filter(({ spec, status }) => isProxy(spec) && status.state === "running");
     const checks = await Promise.all(proxies.map((options) => failedChecks(this.#platform, options)));
     return [
       ...failing.map(({ name, lastExit, logFile }) => `${name} keeps exiting (${lastExit}); see ${logFile}`),
@@ -140,12 +140,6 @@ async function failedChecks(
   platform: Platform,
   { socketPath, spec, logFile }: SupervisedProcess,
 ): Promise<readonly string[]> {
-  type Readiness = { readonly failures?: readonly { readonly name: string; readonly problem: string }[] };
-  const readiness = await requestJson<Readiness>(
-    "http://component/readyz",
-    { socketPath, timeoutMs: 500 },
-    { platform },
-  ).catch(() => undefined);
-  const failures = (readiness?.failures ?? []).filter(({ name }) => name !== "informer-sync");
+  const failures = (await readinessFailures(platform, socketPath)) ?? [];
   return failures.map(({ name, problem }) => `${spec.name} fails its ${name} check: ${problem}; see ${logFile}`);
 }

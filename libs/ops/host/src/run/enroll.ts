@@ -21,6 +21,7 @@ import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { SupervisorClient } from "@triarch/supervisor";
+import { requireAdvertisedServer } from "../join/advertised-servers.ts";
 import { callServer, contactTimeoutMs, discoverCa, whenAvailable } from "../join/join-client.ts";
 import { requirePassed } from "../machine/check.ts";
 import { checkPorts, checkSystem, detectAddress, isOwnAddress } from "../machine/checks.ts";
@@ -90,7 +91,7 @@ async function preflight(
   ];
   requirePassed(checks);
   if (!platform.files.existsSync(paths.spec))
-    checks.push(...(await checkSurroundings(outline, undefined, { platform })));
+    checks.push(...(await checkSurroundings(outline, undefined, { platform, isNew: true })));
   for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
 }
 
@@ -134,6 +135,7 @@ async function joinCluster(
     );
     const settings = mergeSettings({ ...response.settings, ...Object.fromEntries(own) }, options.settings);
     await preflight(platform, { role, name, address, settings }, paths, context);
+    await requireAdvertisedServer(platform, response.servers, { joinUrl: apiUrl, signal: context.signal });
     await requireHoldable(platform, { role, name, address, settings });
     await requireSameKeys(platform, options.settings, response);
     const { clusterId, servers, incarnation } = response;

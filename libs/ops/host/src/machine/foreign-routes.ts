@@ -1,0 +1,69 @@
+// Networks of this machine that lie in the cluster's ranges: a VPN, a LAN, or what an earlier cluster has left.
+import { containsAddress } from "@triarch/apimachinery";
+import { routeProtocol } from "@triarch/cni";
+import type { HostOutline } from "@triarch/host-files";
+import { setting, settingList } from "@triarch/host-plan";
+import { advisory, check, type Check } from "./check.ts";
+import type { RunProgram } from "./firewall-checks.ts";
+import { podBridge } from "./pod-bridge.ts";
+
+interface Route {
+  readonly dst: string;
+  readonly dev?: string;
+  readonly protocol?: string;
+}
+
+const clusterDevice = /^(cni\d|flannel|cali|tunl|vxlan\.calico|cilium_|kube-|weave)/;
+
+/**
+ * @param isNew the host has never run, so not even the pods' bridge is its own
+ * @returns only findings
+ */
+export async function checkForeignRoutes(
+  { settings }: HostOutline,
+  { isNew, run }: { readonly isNew: boolean; readonly run: RunProgram },
+): Promise<readonly Check[]> {
+  const hasProvider = settingList(settings, "kubelet-arg").some((arg) => arg.includes("cni-conf-dir="));
+  if (hasProvider || setting(settings, "pod-routing") === "none") return [];
+  const listings = await Promise.all(["-4", "-6"].map((family) => run("ip", [family, "-json", "-N", "route"])));
+  const routes = listings.flatMap(({ exitCode, stdout }) =>
+    exitCode === 0 ? (JSON.parse(stdout || "[]") as Route[]) : [],
+  );
+  const byDevice = new Map<string, Check>();
+  for (const { dst, dev, protocol } of routes) {
+    if (dev === undefined || protocol === String(routeProtocol)) continue;
+    const flag = (["cluster-cidr", "service-cidr"] as const).find((name) => isInside(dst, setting(settings, name)));
+    // The bridge plugin rejects a bridge with any other address.
+    const isForeign = dev === podBridge ? isNew && !dst.startsWith("fe80:") : flag !== undefined;
+    if (isForeign) byDevice.set(dev, advisory(clusterDevice.test(dev) ? leftOver(dev, dst) : overlap(dev, dst, flag)));
+  }
+  return [...byDevice.values()];
+}
+
+/** A wider route, such as the default one, only yields to the cluster's. */
+function isInside(destination: string, ranges: string): boolean {
+  const [address = "", length = "128"] = destination.split("/");
+  return ranges
+    .split(",")
+    .some((range) => containsAddress(range, address) && Number(length) >= Number(range.split("/")[1]));
+}
+
+function leftOver(device: string, destination: string): Check {
+  const problem = `another cluster's interface ${device} has a route to ${destination}, which can leave pods without a network`;
+  return check(
+    `interface ${device}`,
+    false,
+    problem,
+    `uninstall that cluster, and run \`ip link delete ${device}\` or reboot`,
+  );
+}
+
+function overlap(device: string, destination: string, flag = "cluster-cidr"): Check {
+  const problem = `this machine reaches ${destination} through ${device}, and that is inside --${flag}`;
+  return check(
+    `interface ${device}`,
+    false,
+    problem,
+    `remove that route, or create the cluster with another --${flag}`,
+  );
+}
