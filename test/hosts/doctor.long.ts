@@ -53,7 +53,11 @@ t.test("doctor --cluster", { timeout, skip }, async (t) => {
     healthy.find(({ name }) => name === "backups"),
     { result: "warning", detail: /recovery key/ },
   );
-  t.equal(healthy.filter(({ name }) => name.includes(" to ")).length, 4 * 3, "every pair, in both directions");
+  t.equal(
+    healthy.filter(({ name }) => name.includes(" to ")).length,
+    4 * 3 + 2,
+    "every pair in both directions, and each node to itself",
+  );
   t.match(await on("a1", "ip route"), /10\.244\.\d+\.0\/24 via 246\.51\.100\.22 dev triarch-vx/);
   const acrossSubnets = ["a1 to a2", "a2 to a1", "s1 to a2", "s2 to a1"];
   t.same(

@@ -1,4 +1,5 @@
 // Hosts in network namespaces, on two subnets joined by a router. Nothing connects them to the machine's own network.
+// They share its files and its Docker, and have no init system. A test that needs a whole machine uses @triarch/lab.
 import { randomBytes } from "node:crypto";
 import { hasCommand, runCommand } from "@triarch/machine";
 import { TestHost } from "./test-host.ts";

@@ -11,7 +11,7 @@ const timeout = 900_000;
 const options = { timeout, skip: await needs(needsLab(), needsKubectl()) };
 const address = "192.0.2.11";
 
-t.setTimeout(5 * timeout);
+t.setTimeout(6 * timeout);
 
 for (const firewall of ["ufw", "firewalld"] as const) {
   t.test(`sudo triarch up behind ${firewall}`, options, async (t) => {
@@ -50,4 +50,17 @@ t.test("the package keeps an existing containerd", options, async (t) => {
   await host.run(blockWith("--cluster-init"));
   t.match(await host.kubectl("get", "nodes", "-o", "wide"), /containerd:\/\/v?2\./);
   t.match(await serve(host), /^hello-/);
+});
+
+t.test("the API server for tests needs no /proc", options, async (t) => {
+  const host = await (await HostLab.of(t)).addHost("laptop", address);
+  const program = `import { execFileSync } from "node:child_process";
+    import { startTestApiServer } from "/usr/lib/triarch/dist/testing.js";
+    const server = await startTestApiServer();
+    execFileSync("kubectl", ["--kubeconfig", server.kubeconfigFile, "create", "namespace", "demo"], { stdio: "inherit" });
+    await server.stop();`;
+  await host.machine.disk.write("example.mjs", program);
+  const script = "umount --lazy /proc; test ! -e /proc/self; /usr/lib/triarch/bin/node example.mjs";
+  t.equal(await host.run(`unshare --mount sh -ec '${script}'`), "namespace/demo created");
+  await t.rejects(host.run("pgrep node"), "the server has exited");
 });
