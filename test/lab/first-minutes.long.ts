@@ -16,7 +16,8 @@ t.setTimeout(6 * timeout);
 for (const firewall of ["ufw", "firewalld"] as const) {
   t.test(`sudo triarch up behind ${firewall}`, options, async (t) => {
     const host = await (await HostLab.of(t)).addHost("laptop", address, { firewall });
-    await host.run("useradd --create-home user; echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user");
+    await host.run("systemd-sysusers --inline 'u user 1000 - /home/user /bin/sh'; install -d -o user /home/user");
+    await host.run("echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user");
     const asUser = (command: string) => host.run(`cd ~user; runuser -u user -- ${command} 2>&1`);
     const output = await asUser("sudo triarch up --detach --masters 1");
     t.comment("%s", output);
