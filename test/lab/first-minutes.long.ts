@@ -19,8 +19,7 @@ for (const firewall of ["ufw", "firewalld"] as const) {
     await host.run("systemd-sysusers --inline 'u user 1000 - /home/user /bin/sh'; install -d -o user /home/user");
     await host.run("echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user");
     const asUser = (command: string) => host.run(`cd ~user; runuser -u user -- ${command} 2>&1`);
-    const output = await asUser("sudo triarch up --detach --masters 1");
-    t.comment("%s", output);
+    const output = await asUser("sudo triarch up --detach --masters 1 --no-example");
     const [, kubeconfig = ""] = /KUBECONFIG=(\S+)/.exec(output) ?? [];
     t.match(await asUser(`kubectl --kubeconfig ${kubeconfig} get nodes`), /^w2 +Ready/m);
     t.match(await serve(host, kubeconfig), /^hello-/);

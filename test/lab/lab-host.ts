@@ -1,5 +1,5 @@
 // A machine of the lab as the reader of the manual has it: a root shell, the package, systemd and the default paths.
-import { cp, mkdir, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { LabMachine } from "@triarch/lab";
 import { runCommand, tryCommand, type CommandResult } from "@triarch/machine";
@@ -48,9 +48,9 @@ export class LabHost {
     return JSON.parse((await this.try("status", "-o", "json")).stdout) as StatusJson;
   }
 
-  /** Copies a file of the outer machine to the home folder. */
+  /** Puts a package of the outer machine into the home folder. */
   upload(file: string): Promise<void> {
-    return cp(file, this.machine.disk.path(basename(file)));
+    return this.machine.disk.add(file);
   }
 
   /** Either machine may be off. The target is replaced. */

@@ -54,6 +54,22 @@ t.test("containerd with its CRI plugin disabled", options, async (t) => {
   await t.rejects(host.run(install), /"cri" in disabled_plugins/);
 });
 
+t.test("no registry, no outgoing traffic, and a program on kube-proxy's port", options, async (t) => {
+  const obstacles = `sed -i s,lab.invalid/pause,127.0.0.1:5000/pause, /etc/containerd/config.toml
+    systemctl restart containerd
+    iptables -P OUTPUT DROP; iptables -A OUTPUT -o lo -j ACCEPT
+    systemd-run --unit other busybox httpd -f -p 10256 -h /srv`;
+  const host = await hostAfter(t, obstacles, { runtime: "containerd" });
+  const output = await host.run(`${install} 2>&1`);
+  t.match(output, "cannot pull its sandbox image 127.0.0.1:5000/pause:local");
+  t.match(output, /fails its listeners check: .*10256/);
+  const [remedy = "false"] = /iptables -I OUTPUT .* ACCEPT/.exec(output) ?? [];
+  await host.run(remedy.replace("HOSTS_SUBNET", "192.0.2.0/24"));
+  await host.run("systemctl stop other; ctr -n k8s.io images tag {lab.invalid,127.0.0.1:5000}/pause:local");
+  t.match(await serve(host), /^hello-/);
+  t.notMatch(await host.triarch("doctor"), /sandbox image|outgoing/);
+});
+
 t.test("a server behind NAT, and an agent with the remains of Flannel", options, async (t) => {
   const lab = await HostLab.of(t);
   const [server, agent] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("a1", "192.0.2.21")];

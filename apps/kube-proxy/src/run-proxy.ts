@@ -77,16 +77,19 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const dns = flags.clusterDns.length === 0 ? undefined : clusterDnsLoop(context);
   const hasRoutes = flags.nodeRoutes || flags.serviceCidr.length > 0;
   const routes = hasRoutes ? podRoutingLoop(flags, informers, context.prober) : undefined;
+  const listeners = listenersLoop(context);
   const readyz = [
     { name: "informer-sync", check: () => (synced ? undefined : "informers are not synced") },
     { name: "rules", check: rulesProblem },
     { name: "routes", check: () => routes?.problem },
+    // Other nodes probe this one's health port. Elsewhere, the listeners are only a convenience.
+    { name: "listeners", check: () => (flags.host ? undefined : listeners.problem) },
     { name: "dns", check: () => dns?.problem },
   ];
   await component.serveHealth(readyz, [], new Map([["/proxyMode", () => "iptables"]]));
 
   // These work from the cache while the API servers are unreachable.
-  const earlyLoops = [listenersLoop(context), ...(dns === undefined ? [] : [dns])];
+  const earlyLoops = [listeners, ...(dns === undefined ? [] : [dns])];
   if (!flags.host) earlyLoops.push(new Announcer(context).loop);
   const running = [reachability.run(), ...earlyLoops.map((loop) => loop.run(component))];
   try {

@@ -3,3 +3,4 @@ export type { CriRuntimeOptions } from "./cri-runtime.ts";
 export { importIntoCri } from "./image-store.ts";
 export { criVersion, removeCriPods } from "./maintenance.ts";
 export { criPluginDirs, providerNetworkCheck } from "./network.ts";
+export { sandboxImageProblem } from "./sandbox-image.ts";

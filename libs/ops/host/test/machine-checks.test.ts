@@ -7,10 +7,13 @@ import { systemPlatform } from "@triarch/platform";
 import { checkCgroupControllers } from "../src/machine/cgroup-checks.ts";
 import { checkModules, modulesRemedy } from "../src/machine/checks.ts";
 import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
+import { checkProxyVariables } from "../src/machine/outgoing-rules.ts";
 import { checkDockerEngine, checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
 
 const agent: HostOutline = { role: "agent", name: "a1", address: "10.0.0.5", settings: {} };
 const server: HostOutline = { ...agent, role: "server" };
+/** Without the proxy variables of the machine that runs the test. */
+const platform = { ...systemPlatform, process: { ...systemPlatform.process, env: {} } };
 
 /** @param outputs by the start of the command line; every other program is missing */
 async function warnings(
@@ -24,7 +27,7 @@ async function warnings(
       const [, stdout] = Object.entries(outputs).find(([line]) => [program, ...args].join(" ").startsWith(line)) ?? [];
       return { exitCode: stdout === undefined ? 127 : 0, stdout: stdout ?? "", stderr: "" };
     },
-    { isNew },
+    { isNew, platform },
   );
   return checks.filter(({ result }) => result !== "ok").map(({ detail, remedy }) => `${detail}; ${remedy}`);
 }
@@ -105,6 +108,27 @@ t.test("rules that kube-proxy cannot override are reported", async (t) => {
   t.same(await warnings(agent, beside(":FORWARD ACCEPT [0:0]")), []);
   const unreadable = { "iptables-save": "# Table `filter' is incompatible, use 'nft' tool." };
   t.match(await warnings(agent, unreadable), [/nft list table ip filter/]);
+});
+
+t.test("a firewall must let the machine reach its pods", async (t) => {
+  const iptables = (rule: string) => warnings(agent, { "iptables -w -S": `-P OUTPUT DROP\n${rule}` });
+  t.match(await iptables("-A KUBE-FORWARD -d 10.244.0.0/16 -j ACCEPT"), [/iptables -I OUTPUT -d 10.244.0.0.16/]);
+  t.match(await iptables("-A OUTPUT -j ufw-before-output"), [/ufw allow out to 10.244/]);
+  t.same(await iptables("-A OUTPUT -d 10.244.0.0/16 -j ACCEPT"), []);
+});
+
+t.test("a network manager must leave the pods' interfaces alone", async (t) => {
+  const running = (unit: string, cat: string) => warnings(agent, { [`systemctl is-active ${unit}`]: "active\n", cat });
+  t.match(await running("connman", "# NetworkInterfaceBlacklist = veth"), [/add veth,cni,triarch to/]);
+  t.same(await running("connman", "[General]\nNetworkInterfaceBlacklist = vmnet,veth,cni,triarch"), []);
+  t.match(await running("dhcpcd", "duid"), [/denyinterfaces veth/]);
+  t.same(await running("dhcpcd", "denyinterfaces veth* cni*"), []);
+});
+
+t.test("a proxy that would get kubectl's requests is reported", async (t) => {
+  const found = (NO_PROXY: string) => checkProxyVariables(server, { https_proxy: "http://proxy", NO_PROXY });
+  t.match(found("localhost,10.0.0.50,not/a/range"), [{ remedy: "add 10.0.0.5,10.96.0.0/16 to NO_PROXY" }]);
+  t.same(["*", "localhost, 10.0.0.5", "10.0.0.0/8"].flatMap(found), []);
 });
 
 t.test("another network in the cluster's ranges is reported", async (t) => {

@@ -71,6 +71,11 @@ export class Disk {
     await writeFile(this.path(path), content, { mode });
   }
 
+  /** A file of the outer machine appears in the home folder. It may be a hard link, so the machine must not write to it. */
+  async add(file: string): Promise<void> {
+    await this.#router.run('ln -f "$1" "$2" || cp "$1" "$2"', file, this.#hostPath("."));
+  }
+
   /** A small file system of its own, which can really be full. It survives reboots, and is no part of a saved image. */
   async addVolume(path: string, size: string): Promise<void> {
     await this.#router.run(

@@ -32,17 +32,17 @@ export function serverProbes(name: string, cluster: ProbedCluster): readonly Pla
   return [
     ...others.flatMap((server) => serverPorts(server, [server.etcdUrl, server.peerUrl])),
     ...followingNodes(name, cluster).flatMap((node) => [...nodeProbes(node), nodePort(node, node.kubeletPort)]),
+    ...ownPodProbes(name, cluster),
   ];
 }
 
 /** They run in a pod, whose traffic to other hosts has its node's address. */
 export function workerProbes(name: string, cluster: ProbedCluster): readonly PlannedProbe[] {
   const others = cluster.servers.filter((server) => server.name !== name);
-  const neighbour = cluster.nodes.filter((node) => node.name === name).flatMap(podProbes);
   return [
     ...others.flatMap((server) => serverPorts(server, [])),
     ...followingNodes(name, cluster).flatMap(nodeProbes),
-    ...neighbour,
+    ...ownPodProbes(name, cluster),
   ];
 }
 
@@ -58,6 +58,10 @@ function nodePort({ name, address }: ProbedNode, port: number): PlannedProbe {
 
 function nodeProbes(node: ProbedNode): PlannedProbe[] {
   return node.podIp === undefined ? [] : [nodePort(node, proxyHealthPort), ...podProbes(node)];
+}
+
+function ownPodProbes(name: string, { nodes }: ProbedCluster): PlannedProbe[] {
+  return nodes.filter((node) => node.name === name).flatMap(podProbes);
 }
 
 function podProbes(node: ProbedNode): PlannedProbe[] {
@@ -93,7 +97,7 @@ export function pairChecks(
       problems.push([`cannot connect to ${ports.join(", ")}`, `check that ${target} runs, and its firewall`]);
     if (failed.some(({ subject, kind }) => subject === "pod" && kind === "connect")) {
       const remedy = isOwnNode
-        ? "a firewall drops forwarded packets; run `triarch doctor` there"
+        ? "its own firewall drops the packets; run `triarch doctor` there"
         : `allow ${vxlanPort}/udp between the hosts, and do not use --pod-routing direct in a cloud`;
       problems.push(["pods are unreachable", remedy]);
     } else if (failed.some(({ kind }) => kind === "download")) {

@@ -1,5 +1,5 @@
 // A host's CRI runtime: whether it responds, and whether a new host should use it.
-import type { HostOutline } from "@triarch/host-files";
+import { hasWorker, type HostOutline } from "@triarch/host-files";
 import { setting, type Settings } from "@triarch/host-plan";
 import { findCniPluginDir, hasCommand, systemCriEndpoint } from "@triarch/machine";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -7,7 +7,7 @@ import { advisory, check, type Check } from "./check.ts";
 import { checkPlugin, kubeletArgument } from "./worker-checks.ts";
 
 export async function checkCriRuntime(platform: Platform, host: HostOutline): Promise<readonly Check[]> {
-  const endpoint = setting(host.settings, "container-runtime-endpoint") || systemCriEndpoint();
+  const endpoint = endpointOf(host);
   const remedy =
     'start containerd or CRI-O, or set --container-runtime-endpoint; if /etc/containerd/config.toml has "cri" in disabled_plugins, remove it and restart containerd';
   const responds = check("CRI runtime", await servesCri(endpoint), `no CRI v1 runtime responds at ${endpoint}`, remedy);
@@ -15,6 +15,19 @@ export async function checkCriRuntime(platform: Platform, host: HostOutline): Pr
   if (responds.result !== "ok" || kubeletArgument(host, "cni-conf-dir") !== undefined) return [responds];
   const pluginDirs = await (await import("@triarch/runtime-cri")).criPluginDirs(endpoint);
   return pluginDirs === undefined ? [responds] : [responds, checkRuntimePlugins(platform, pluginDirs)];
+}
+
+function endpointOf({ settings }: HostOutline): string {
+  return setting(settings, "container-runtime-endpoint") || systemCriEndpoint();
+}
+
+/** It may pull the image. A warning, because an import needs an installed host. @returns only findings */
+export async function checkSandboxImage(host: HostOutline): Promise<readonly Check[]> {
+  if (!hasWorker(host) || setting(host.settings, "runtime") !== "cri") return [];
+  const problem = await (await import("@triarch/runtime-cri")).sandboxImageProblem(endpointOf(host));
+  const remedy =
+    "let the runtime reach that registry, name a mirror in its configuration, or run `triarch image import FILE`";
+  return problem === undefined ? [] : [advisory(check("sandbox image", false, problem, remedy))];
 }
 
 /** The runtime runs the plugins, from folders of its own. A warning, because pods with hostNetwork need none. */

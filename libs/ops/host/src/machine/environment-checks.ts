@@ -7,9 +7,12 @@ import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
+import { checkSandboxImage } from "./cri-checks.ts";
 import { checkFirewalld, checkUfw, type RunProgram } from "./firewall-checks.ts";
 import { checkForeignRoutes } from "./foreign-routes.ts";
 import { checkForwardRules } from "./forward-rules.ts";
+import { checkNetworkManagers } from "./network-managers.ts";
+import { checkOutgoingRules, checkProxyVariables } from "./outgoing-rules.ts";
 import { checkRejectRules } from "./reject-rules.ts";
 
 /** Private, shared, loopback and link-local ranges, and those for documentation and benchmarks. */
@@ -41,10 +44,12 @@ export async function checkSurroundings(
     checkRejectRules(host, deviceOf({ interfaces: platform.os.networkInterfaces() }, host.address), run),
     managesNetwork(host) ? checkForwardRules(host, run) : [],
     managesNetwork(host) ? checkForeignRoutes(host, { isNew, run }) : [],
+    managesNetwork(host) ? checkOutgoingRules(host, run) : [],
+    checkSandboxImage(host),
     checkTimeSync(run),
-    managesNetwork(host) ? checkCloudSetup(run) : [],
+    managesNetwork(host) ? checkNetworkManagers(run) : [],
   ]);
-  return [checkAddressIsPrivate(host), ...groups.flat()];
+  return [checkAddressIsPrivate(host), ...checkProxyVariables(host, platform.process.env), ...groups.flat()];
 }
 
 function checkAddressIsPrivate({ address }: HostOutline): Check {
@@ -59,14 +64,6 @@ async function checkTimeSync(run: RunProgram): Promise<readonly Check[]> {
   if (exitCode !== 0) return [];
   const remedy = "install chrony or systemd-timesyncd, and run `timedatectl set-ntp true`";
   return [advisory(check("clock", stdout.trim() === "yes", "the clock is not synchronized", remedy))];
-}
-
-async function checkCloudSetup(run: RunProgram): Promise<readonly Check[]> {
-  const { stdout } = await run("systemctl", ["is-enabled", "nm-cloud-setup.service", "nm-cloud-setup.timer"]);
-  if (!stdout.split("\n").includes("enabled")) return [];
-  const problem = "nm-cloud-setup adds a routing table that overrides the routes to pods";
-  const remedy = "systemctl disable nm-cloud-setup.service nm-cloud-setup.timer, then reboot";
-  return [advisory(check("nm-cloud-setup", false, problem, remedy))];
 }
 
 /** Measures appends on the file system of the store, or of the nearest folder above it that exists. */

@@ -9,7 +9,11 @@ export interface DenyingTable {
 }
 
 /** The tables that deny, at this hook, whatever they have not accepted. */
-export function denyingNftTables(ruleset: string, ownFamily: "ip" | "ip6", hook: "input" | "forward"): DenyingTable[] {
+export function denyingNftTables(
+  ruleset: string,
+  ownFamily: "ip" | "ip6",
+  hook: "input" | "forward" | "output",
+): DenyingTable[] {
   const denies = (rules: string): boolean =>
     rules.includes(` hook ${hook} `) && /policy drop;|^\t\t(counter .*)?(drop|reject)\b/m.test(rules);
   return [...ruleset.matchAll(/^table (\S+) (\S+) \{\n([^]*?)^\}/gm)].flatMap(

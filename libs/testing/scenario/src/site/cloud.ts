@@ -7,9 +7,10 @@ export const poolsPath = "/apis/triarch.dev/v1alpha1/nodepools";
 export const poolPath = `${poolsPath}/web`;
 const machinesMax = 3;
 
-export function poolWith(name: string, fields: object): object {
-  const provider = { type: "exec", name: "cloud", timeout: "20s" };
-  const spec = { ...fields, provider, replaceAfter: "30s", joinTimeout: "60s" };
+/** @param isSlow a machine has to boot, start its runtime and install the package */
+export function poolWith(name: string, fields: object, isSlow = false): object {
+  const provider = { type: "exec", name: "cloud", timeout: isSlow ? "90s" : "20s" };
+  const spec = { ...fields, provider, replaceAfter: "30s", joinTimeout: isSlow ? "180s" : "60s" };
   return { apiVersion: "triarch.dev/v1alpha1", kind: "NodePool", metadata: { name }, spec };
 }
 

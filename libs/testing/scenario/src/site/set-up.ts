@@ -28,7 +28,7 @@ export async function setUp(site: Site): Promise<void> {
   if (topology.standby) await site.join("server", "--standby");
 
   await site.time.until(patienceSeconds, async () => {
-    await first.ensure(poolsPath, poolWith("web", { size: model.poolSize }));
+    await first.ensure(poolsPath, poolWith("web", { size: model.poolSize }, site.hasContainers));
     await scheduleDrill(site);
     await first.ensure("/api/v1/namespaces", { metadata: { name: ledgerNamespace } });
     await deployShop(site);
