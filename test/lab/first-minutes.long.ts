@@ -8,13 +8,13 @@ import { HostLab } from "./host-lab.ts";
 import { serve } from "./workload.ts";
 
 const timeout = 900_000;
-const options = { timeout, skip: await needs(needsLab(), needsKubectl()) };
+const skip = await needs(needsLab(), needsKubectl());
 const address = "192.0.2.11";
 
 t.setTimeout(6 * timeout);
 
 for (const firewall of ["ufw", "firewalld"] as const) {
-  t.test(`sudo triarch up behind ${firewall}`, options, async (t) => {
+  t.test(`sudo triarch up behind ${firewall}`, { timeout, skip }, async (t) => {
     const host = await (await HostLab.of(t)).addHost("laptop", address, { firewall });
     await host.run("systemd-sysusers --inline 'u user 1000 - /home/user /bin/sh'; install -d -o user /home/user");
     await host.run("echo 'user ALL=NOPASSWD: ALL' > /etc/sudoers.d/user");
@@ -30,7 +30,7 @@ for (const firewall of ["ufw", "firewalld"] as const) {
     );
   });
 
-  t.test(`a server behind ${firewall}`, options, async (t) => {
+  t.test(`a server behind ${firewall}`, { timeout, skip }, async (t) => {
     const host = await (await HostLab.of(t)).addHost("s1", address, { firewall });
     t.match(await host.triarch("doctor"), new RegExp(`^${firewall} +warning`, "m"));
     await openFirewall(host, firewall);
@@ -40,7 +40,7 @@ for (const firewall of ["ufw", "firewalld"] as const) {
   });
 }
 
-t.test("the package keeps an existing containerd", options, async (t) => {
+t.test("the package keeps an existing containerd", { timeout, skip }, async (t) => {
   const lab = await HostLab.of(t);
   const mirrored = [...hostPackages, "docker.io"];
   const host = await lab.addHost("s1", address, { runtime: "containerd", version: "none", mirrored });
@@ -52,7 +52,7 @@ t.test("the package keeps an existing containerd", options, async (t) => {
   t.match(await serve(host), /^hello-/);
 });
 
-t.test("the API server for tests needs no /proc", options, async (t) => {
+t.test("the API server for tests needs no /proc", { timeout, skip }, async (t) => {
   const host = await (await HostLab.of(t)).addHost("laptop", address);
   const program = `import { execFileSync } from "node:child_process";
     import { startTestApiServer } from "/usr/lib/triarch/dist/testing.js";

@@ -9,7 +9,7 @@ import type { LabHost } from "./lab-host.ts";
 import { serve } from "./workload.ts";
 
 const timeout = 900_000;
-const options = { timeout, skip: await needs(needsLab(), needsKubectl()) };
+const skip = await needs(needsLab(), needsKubectl());
 const install = "triarch service install server --cluster-init --worker";
 
 async function hostAfter(t: Test, script: string, shape: HostShape = {}): Promise<LabHost> {
@@ -20,7 +20,7 @@ async function hostAfter(t: Test, script: string, shape: HostShape = {}): Promis
 
 t.setTimeout(10 * timeout);
 
-t.test("rules of nftables", options, async (t) => {
+t.test("rules of nftables", { timeout, skip }, async (t) => {
   const rules = `nft add table inet site
     for hook in input forward; do nft add chain inet site $hook "{ type filter hook $hook priority 0; policy drop; }"; done
     nft add rule inet site input iif lo accept
@@ -39,7 +39,7 @@ t.test("rules of nftables", options, async (t) => {
   t.match(await host.triarch("doctor", "--cluster"), /^s1 pods to s1 +ok/m);
 });
 
-t.test("Docker's rules in the other back end, and the data on another disk", options, async (t) => {
+t.test("Docker's rules in the other back end, and the data on another disk", { timeout, skip }, async (t) => {
   const host = await hostAfter(t, "update-alternatives --set iptables /usr/sbin/iptables-legacy");
   t.match(await host.triarch("doctor"), /iptables-nft has rules too.*reboot/);
   await host.machine.reboot();
@@ -48,13 +48,13 @@ t.test("Docker's rules in the other back end, and the data on another disk", opt
   t.match(await host.triarch("doctor"), /^supervisor +ok/m);
 });
 
-t.test("containerd with its CRI plugin disabled", options, async (t) => {
+t.test("containerd with its CRI plugin disabled", { timeout, skip }, async (t) => {
   const disable = `echo 'disabled_plugins = ["cri"]' > /etc/containerd/config.toml; systemctl restart containerd`;
   const host = await hostAfter(t, disable, { runtime: "containerd" });
   await t.rejects(host.run(install), /"cri" in disabled_plugins/);
 });
 
-t.test("no registry, no outgoing traffic, and a program on kube-proxy's port", options, async (t) => {
+t.test("no registry, no outgoing traffic, and a program on kube-proxy's port", { timeout, skip }, async (t) => {
   const obstacles = `sed -i s,lab.invalid/pause,127.0.0.1:5000/pause, /etc/containerd/config.toml
     systemctl restart containerd
     iptables -P OUTPUT DROP; iptables -A OUTPUT -o lo -j ACCEPT
@@ -70,7 +70,7 @@ t.test("no registry, no outgoing traffic, and a program on kube-proxy's port", o
   t.notMatch(await host.triarch("doctor"), /sandbox image|outgoing/);
 });
 
-t.test("a server behind NAT, and an agent with the remains of Flannel", options, async (t) => {
+t.test("a server behind NAT, and an agent with the remains of Flannel", { timeout, skip }, async (t) => {
   const lab = await HostLab.of(t);
   const [server, agent] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("a1", "192.0.2.21")];
   const bridge = (name: string, address: string) =>
