@@ -1,6 +1,7 @@
 // Prepares the machine for the tests, as far as its permissions allow: system packages, a Docker Engine, the local
 // image, kubectl and helm. It prints a line for anything that is unavailable, and the tests that need it report a skip.
 import { readFile } from "node:fs/promises";
+import { imageWith, needsLab } from "@triarch/lab";
 import {
   dockerClient,
   dockerVersion,
@@ -81,6 +82,11 @@ export async function setUpMachine(
       (await ensureLocalImage(dockerClient())) ? "local image built" : undefined,
     );
   }
+  // The first download takes minutes, which would count against a test's time limit.
+  await attempt("the lab's image", async () => {
+    if (requires.has("lab") && (await needsLab()) === false) await imageWith({ runtime: "docker", firewall: "ufw" });
+    return undefined;
+  });
   // Otherwise the first test that runs `triarch` would build it within its own time limit.
   await attempt("bundle", async () => {
     await runCommand(process.execPath, [triarchProgram(top), "--version"], { timeoutMs: buildTimeoutMs });

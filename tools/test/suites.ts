@@ -211,6 +211,7 @@ const namedSuites: readonly Suite[] = [
     reads: guides,
     budgetMinutes: 6,
     timeoutMinutes: 15,
+    cores: clusterCores + lightCores,
   },
   // Mostly waits for leases to expire.
   {
