@@ -73,6 +73,19 @@ t.test("a write without a response has an unknown outcome, and is not repeated",
   t.equal(requests, 1);
 });
 
+t.test("writes in a row share a connection, and one that loses it is not repeated", async (t) => {
+  const ports: unknown[] = [];
+  const topology = await serve(t, ({ socket }, response) => {
+    if (ports.push(socket.remotePort) < 3) response.end("{}");
+    else socket.destroy();
+  });
+  const write = () => serverClient(systemPlatform, topology).create(resourceRefs.nodes, {});
+  await write();
+  await write();
+  await t.rejects(write(), { name: "TransportError", notSent: false });
+  t.strictSame(ports, [ports[0], ports[0], ports[0]]);
+});
+
 t.test("a silent server fails the request at its deadline", async (t) => {
   const kube = serverClient(systemPlatform, await serve(t, () => undefined), { timeoutMs: 50 });
   await t.rejects(kube.list(resourceRefs.nodes), { name: "TransportError", message: "no response in 0.05 s" });

@@ -15,7 +15,10 @@ t.test("polls share one connection, whose server's identity is checked", async (
     ...validity,
   });
   let handshakes = 0;
-  const server = createServer({ cert, key }, (_request, response) => response.end("ok"));
+  let isCut = false;
+  const server = createServer({ cert, key }, ({ socket }, response) =>
+    isCut ? response.write("o", () => socket.destroy()) : response.end("ok"),
+  );
   server.on("secureConnection", () => handshakes++);
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.teardown(() => server.close().closeAllConnections());
@@ -29,4 +32,8 @@ t.test("polls share one connection, whose server's identity is checked", async (
   for (let i = 0; i < 12; i++) t.strictSame(await poll(), { statusCode: 200, body: "ok" });
   t.equal(handshakes, 1);
   t.equal(await pollerFor("kubelet")(), undefined);
+  isCut = true;
+  t.equal(await poll(), undefined, "a response that is cut off is a failure");
+  isCut = false;
+  t.match(await poll(), { statusCode: 200 });
 });

@@ -28,12 +28,13 @@ export interface ServerClientOptions {
 /** A larger response is an `ApiError` 413, on which `eachObject` requests smaller pages. */
 const responseBytesMax = 4 * 1024 * 1024;
 const userAgent = "triarch-supervisor";
-/**
- * Reads share connections, which the agent separates by server and credentials. A write gets a new one, so that it never
- * meets a connection that the server is just closing.
- */
+/** Reads share connections, which the agent separates by server and credentials. */
 const readAgentOf = perPlatform(({ network }) =>
   network.createHttpsAgent({ keepAlive: true, maxFreeSockets: 2, timeout: 10_000 }),
+);
+/** A write is not repeated, so it reuses only a connection that has just worked, long before the server would close it. */
+const writeAgentOf = perPlatform(({ network }) =>
+  network.createHttpsAgent({ keepAlive: true, maxFreeSockets: 1, timeout: 1_000, maxCachedSessions: 0 }),
 );
 
 /** It cannot watch, and needs no `close`. */
@@ -92,7 +93,7 @@ async function send(
       body,
     );
   try {
-    if (method !== "GET") return await exchangeOn(false);
+    if (method !== "GET") return await exchangeOn(writeAgentOf(platform));
     return await exchangeOn(readAgentOf(platform)).catch((error: unknown) => {
       if (isCode(error, "ECONNRESET") || isCode(error, "EPIPE")) return exchangeOn(false);
       throw error;

@@ -1,4 +1,5 @@
 // Requests from a host to the servers' supervisors.
+import type { PeerCertificate } from "node:tls";
 import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/enrollment";
 import { serverCommonName } from "@triarch/host-files";
 import { durationText, hasFailed, messageOf, OperationError } from "@triarch/operation";
@@ -72,7 +73,12 @@ export function isCertificateFailure(error: unknown): boolean {
   return typeof code === "string" && /^UNABLE_TO_|^CERT_|^SELF_SIGNED_|^PATH_LENGTH_EXCEEDED$/.test(code);
 }
 
-/** Calls a server, identified by its common name: kubelets have serving certificates from the same CA. */
+/** A server is identified by its common name: kubelets have serving certificates from the same CA. */
+export function checkIsServer(_host: string, { subject }: PeerCertificate): Error | undefined {
+  return subject.CN === serverCommonName ? undefined : new Error("it is not a server");
+}
+
+/** Calls a server, and no other host of the cluster. */
 export function callServer<T>(
   server: { readonly apiUrl: string; readonly caPem: string },
   action: string,
@@ -84,8 +90,7 @@ export function callServer<T>(
     ca: server.caPem,
     body,
     timeoutMs: body === undefined ? 3_000 : 15_000,
-    checkServerIdentity: (_host, { subject }) =>
-      subject.CN === serverCommonName ? undefined : new Error("it is not a server"),
+    checkServerIdentity: checkIsServer,
     ...options,
   });
 }

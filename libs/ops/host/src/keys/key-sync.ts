@@ -2,7 +2,15 @@
 // runs before each plan, so that a master never starts with keys that its peers have left behind.
 import { hash } from "node:crypto";
 import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "@triarch/enrollment";
-import { identitiesOf, keyringDigest, readKeyring, readTls, readTrust, writeKeyring } from "@triarch/host-files";
+import {
+  identitiesOf,
+  keyringDigest,
+  readKeyring,
+  readTls,
+  readTrust,
+  writeKeyring,
+  type ClientTls,
+} from "@triarch/host-files";
 import {
   closedRecipients,
   expectedStoreId,
@@ -25,6 +33,7 @@ import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
+import { pollPeer } from "../peers/peer-connections.ts";
 import { KeyringExchange } from "./keyring-exchange.ts";
 import { mustReplace, ownershipOf, type Ownership } from "./own-certificates.ts";
 import { writeRevoked } from "./revoked-list.ts";
@@ -106,8 +115,11 @@ export class KeySync {
     const entries = await foldLedger(this.#machine.topology.paths.pki, [], this.#platform.clock.nowMs(), {
       platform: this.#platform,
     });
-    const calls = peers.map(({ endpoint }) =>
-      this.#call<{ readonly ledger: unknown }>(endpoint.apiUrl, "certificates", { entries })
+    const calls = peers.map(({ endpoint: { apiUrl } }) =>
+      this.#adminTls()
+        .then((tls) =>
+          pollPeer<{ readonly ledger: unknown }>(this.#platform, { apiUrl, tls }, "certificates", { entries }),
+        )
         .then(({ ledger }) => parseLedgerEntries(ledger))
         .catch(() => []),
     );
@@ -127,14 +139,11 @@ export class KeySync {
   }
 
   async #call<T>(apiUrl: string, action: string, body: object): Promise<T> {
-    return callPeer<T>(
-      apiUrl,
-      await readTls(this.#machine.topology.paths, "admin", undefined, { platform: this.#platform }),
-      action,
-      body,
-      undefined,
-      { platform: this.#platform },
-    );
+    return callPeer<T>(apiUrl, await this.#adminTls(), action, body, undefined, { platform: this.#platform });
+  }
+
+  #adminTls(): Promise<ClientTls> {
+    return readTls(this.#machine.topology.paths, "admin", undefined, { platform: this.#platform });
   }
 
   async #install(

@@ -6,6 +6,8 @@ import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
 
+export const peerTimeoutMs = 2_000;
+
 /** POST /v1/peers. An administrator who only reads sends neither field. */
 export interface PeersRequest {
   /** A server describes itself. */
@@ -45,7 +47,7 @@ export function callPeer<T>(
   tls: ClientTls,
   action: string,
   body: object,
-  timeoutMs = 2_000,
+  timeoutMs = peerTimeoutMs,
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<T> {
   return callServer<T>(

@@ -23,6 +23,7 @@ import type { PeerNews } from "../machine/machine.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
 import { serverWithOtherCas } from "./other-cas.ts";
 import { callPeer, type PeersRequest, type PeersResponse } from "./peer-client.ts";
+import { pollPeer } from "./peer-connections.ts";
 
 /** Steps that follow each other share one exchange. */
 const reuseMs = 1_000;
@@ -197,15 +198,13 @@ export class PeerExchange {
     { apiUrl, tls, request }: { apiUrl: string; tls: ClientTls; request: PeersRequest },
   ): Promise<Contact | undefined> {
     const isNamed = apiUrl === this.#options.joinUrl;
+    // Agents may be more than a port's limit of connections, so they keep none open.
+    const response =
+      desired.role === "server"
+        ? pollPeer<PeersResponse>(this.#platform, { apiUrl, tls }, "peers", request)
+        : callPeer<PeersResponse>(apiUrl, tls, "peers", request, undefined, { platform: this.#platform });
     try {
-      const {
-        report,
-        orders,
-        target,
-        trust,
-        historyMark,
-        revoked = trust?.revoked,
-      } = await callPeer<PeersResponse>(apiUrl, tls, "peers", request, undefined, { platform: this.#platform });
+      const { report, orders, target, trust, historyMark, revoked = trust?.revoked } = await response;
       this.#historyMark = historyMark ?? this.#historyMark;
       return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
     } catch (error) {

@@ -32,8 +32,8 @@ export class Candidate {
   readonly #host: CurrentHost;
   readonly #say: (line: string) => void;
   readonly #watches: Watches;
-  readonly #closed = new AbortController();
   readonly #running: Promise<void>;
+  #isClosed = false;
   #role: Role = standingBy;
   #withdrawal: Withdrawal = "none";
   #standing: { readonly canHold: boolean; readonly sinceMs: number };
@@ -70,7 +70,7 @@ export class Candidate {
   }
 
   async close(): Promise<void> {
-    this.#closed.abort();
+    this.#isClosed = true;
     await this.#running;
   }
 
@@ -80,7 +80,6 @@ export class Candidate {
 
   async #run(): Promise<void> {
     const { timers } = this.#platform;
-    const { signal } = this.#closed;
     const tickMs = tickMsOn(this.#platform);
     await removeLeftOverFilter(this.#platform, this.address);
     let tickedAtMs = this.#nowMs();
@@ -91,8 +90,8 @@ export class Candidate {
       this.#watches.tick();
     });
     for (;;) {
-      await timers.sleep(tickMs / 2, { signal }).catch(() => undefined);
-      if (signal.aborted) break;
+      await timers.sleep(tickMs / 2);
+      if (this.#isClosed) break;
       const knownProblem = problemOf(this.#role);
       if (!wasPaused()) await this.#step().catch((error: unknown) => this.#fail(error, knownProblem));
     }

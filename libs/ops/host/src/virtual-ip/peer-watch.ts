@@ -1,20 +1,16 @@
 // Follows what one other server reports about the virtual IP.
 import { supervisorUrl } from "@triarch/enrollment";
-import { serverCommonName } from "@triarch/host-files";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
 import { knock } from "@triarch/outbound";
 import type { Platform } from "@triarch/platform";
+import { checkIsServer } from "../join/join-client.ts";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
-import { Poller, pollTicks, tickMsOn, type IdentityCheck, type PollResponse } from "./polling.ts";
+import { Poller, pollTicks, tickMsOn, type PollResponse } from "./polling.ts";
 
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
 const unreachableMsMax = 700;
 /** One whose kernel still accepts connections may only be busy. Its address expires soon after this time. */
 const silentMsMax = 5_000;
-
-/** Kubelets have serving certificates from the same CA. */
-const isServer: IdentityCheck = (_host, { subject }) =>
-  subject.CN === serverCommonName ? undefined : new Error("it is not a server");
 
 export class PeerWatch {
   readonly #platform: Platform;
@@ -32,7 +28,7 @@ export class PeerWatch {
     this.#address = address;
     this.#unreachableMsMax = unreachableMsMax * platform.tickScale;
     this.#url = supervisorUrl(peer.apiUrl);
-    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, isServer, async () => ({
+    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, checkIsServer, async () => ({
       ca: await platform.files.readFile(peer.caFile, "utf8"),
     }));
   }

@@ -1,8 +1,7 @@
 // The two kinds of probe of the virtual IP's election.
-import type { IncomingMessage } from "node:http";
+import type { ClientRequest } from "node:http";
 import type { Agent, AgentOptions, RequestOptions } from "node:https";
-import { text } from "node:stream/consumers";
-import type { Platform } from "@triarch/platform";
+import type { Platform, PlatformTimer } from "@triarch/platform";
 
 /** Time is counted in ticks, so that a pause of this process is not blamed on another one. */
 const realTickMs = 100;
@@ -22,6 +21,11 @@ export interface PollResponse {
 
 export type IdentityCheck = NonNullable<AgentOptions["checkServerIdentity"]>;
 
+interface Poll {
+  readonly timer: PlatformTimer;
+  request?: ClientRequest;
+}
+
 /** Repeats one GET on a connection that stays open, one request at a time. */
 export class Poller {
   readonly #platform: Platform;
@@ -30,7 +34,7 @@ export class Poller {
   readonly #agent: Agent;
   #options: RequestOptions | undefined;
   #requests = 0;
-  #inFlight: AbortController | undefined;
+  #inFlight: Poll | undefined;
 
   /**
    * @param checkServerIdentity belongs to the agent, because Node closes the connection of a request that has its own
@@ -46,34 +50,41 @@ export class Poller {
   /** Does nothing while a request is in flight. @param onResult gets undefined for a failed connection */
   poll(onResult: (response: PollResponse | undefined) => void): void {
     if (this.#inFlight !== undefined) return;
-    const request = new AbortController();
-    const timer = this.#platform.timers.after(requestTimeoutMs, () => request.abort()).unref();
-    this.#inFlight = request;
-    void this.#send(request.signal)
-      .catch(() => undefined)
-      .then((response) => {
-        timer.cancel();
-        if (this.#inFlight !== request) return;
-        this.#inFlight = undefined;
-        if (response?.statusCode !== 200) this.#options = undefined;
-        onResult(response);
-      });
+    const finish = (response?: PollResponse): void => {
+      if (this.#inFlight !== poll) return;
+      if (response === undefined) poll.request?.destroy();
+      poll.timer.cancel();
+      this.#inFlight = undefined;
+      if (response?.statusCode !== 200) this.#options = undefined;
+      onResult(response);
+    };
+    const poll: Poll = { timer: this.#platform.timers.after(requestTimeoutMs, () => finish()).unref() };
+    this.#inFlight = poll;
+    void this.#send(poll).then(finish, () => finish());
   }
 
   /** Discards the request in flight and closes the connection. */
   reset(): void {
-    this.#inFlight?.abort();
+    this.#inFlight?.timer.cancel();
+    this.#inFlight?.request?.destroy();
     this.#inFlight = undefined;
     this.#agent.destroy();
   }
 
-  async #send(signal: AbortSignal): Promise<PollResponse> {
+  /** Polls are most of an idle supervisor's work, so they use plain events instead of a signal and an iterator. */
+  async #send(poll: Poll): Promise<PollResponse | undefined> {
     if (this.#requests++ % requestsPerTlsRead === 0) this.#options = undefined;
-    this.#options ??= await this.#tls();
-    const options = { ...this.#options, agent: this.#agent, allowPartialTrustChain: true, signal };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      this.#platform.network.request(this.#url, options, resolve).on("error", reject).end();
+    const options = (this.#options ??= { ...(await this.#tls()), agent: this.#agent, allowPartialTrustChain: true });
+    if (this.#inFlight !== poll) return undefined;
+    return new Promise((resolve, reject) => {
+      poll.request = this.#platform.network.request(this.#url, options, (response) => {
+        const chunks: Buffer[] = [];
+        response.on("data", (chunk: Buffer) => chunks.push(chunk)).on("error", reject);
+        response.on("end", () =>
+          resolve({ statusCode: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }),
+        );
+      });
+      poll.request.on("error", reject).end();
     });
-    return { statusCode: response.statusCode ?? 0, body: await text(response) };
   }
 }
