@@ -17,9 +17,21 @@ export interface CertificateInfo extends Required<CertificateNames> {
 
 const usageOids = { client: "1.3.6.1.5.5.7.3.2", server: "1.3.6.1.5.5.7.3.1" } as const;
 
+/** More than a server has. Past this, the cache is emptied. */
+const parsedMax = 32;
+const parsedByPem = new Map<string, X509Certificate>();
+
+/** Parsing costs more than any check below, and a start makes many checks of each certificate. */
+function parsed(certificatePem: string): X509Certificate {
+  const certificate = parsedByPem.get(certificatePem) ?? new X509Certificate(certificatePem);
+  if (parsedByPem.size >= parsedMax) parsedByPem.clear();
+  parsedByPem.set(certificatePem, certificate);
+  return certificate;
+}
+
 /** Reads the first certificate of a PEM string. @throws Error if there is none */
 export function certificateInfo(certificatePem: string): CertificateInfo {
-  const certificate = new X509Certificate(certificatePem);
+  const certificate = parsed(certificatePem);
   const { subject, ext_key_usage: usages = [] } = certificate.toLegacyObject();
   const notBeforeMs = certificate.validFromDate.getTime();
   const notAfterMs = certificate.validToDate.getTime();
@@ -42,7 +54,7 @@ export function certificateInfo(certificatePem: string): CertificateInfo {
 
 /** When a certificate expires, in milliseconds since the epoch. */
 export function certificateExpiryMs(certificatePem: string): number {
-  return new X509Certificate(certificatePem).validToDate.getTime();
+  return parsed(certificatePem).validToDate.getTime();
 }
 
 /** True after `renewAtMs`, which includes expired certificates. */
@@ -52,13 +64,13 @@ export function isRenewalDue(certificatePem: string, nowMs: number): boolean {
 
 /** Whether the CA signed the certificate. Dates are not checked. */
 export function isIssuedBy(certificatePem: string, ca: Pick<KeyPair, "certificatePem">): boolean {
-  return new X509Certificate(certificatePem).verify(new X509Certificate(ca.certificatePem).publicKey);
+  return parsed(certificatePem).verify(parsed(ca.certificatePem).publicKey);
 }
 
 /** Whether both halves are well-formed and belong together. */
 export function isMatchingPair({ certificatePem, keyPem }: KeyPair): boolean {
   try {
-    return new X509Certificate(certificatePem).checkPrivateKey(createPrivateKey(keyPem));
+    return parsed(certificatePem).checkPrivateKey(createPrivateKey(keyPem));
   } catch {
     return false;
   }
@@ -67,7 +79,7 @@ export function isMatchingPair({ certificatePem, keyPem }: KeyPair): boolean {
 /** Whether the certificate has exactly this subject and at least these alternative names. */
 export function coversNames(certificatePem: string, names: CertificateNames): boolean {
   const info = certificateInfo(certificatePem);
-  const certificate = new X509Certificate(certificatePem);
+  const certificate = parsed(certificatePem);
   return (
     info.commonName === names.commonName &&
     JSON.stringify(info.organizations.toSorted()) === JSON.stringify((names.organizations ?? []).toSorted()) &&
@@ -78,7 +90,7 @@ export function coversNames(certificatePem: string, names: CertificateNames): bo
 
 /** The hexadecimal SHA-256 of the public key, as kubeadm pins a CA. It does not change when the CA is renewed. */
 export function publicKeyPin(certificatePem: string): string {
-  const der = new X509Certificate(certificatePem).publicKey.export({ type: "spki", format: "der" });
+  const der = parsed(certificatePem).publicKey.export({ type: "spki", format: "der" });
   return createHash("sha256").update(der).digest("hex");
 }
 
@@ -90,7 +102,7 @@ export function splitCertificates(pem: string): readonly string[] {
 
 /** The serial number, in lower-case hexadecimal. */
 export function serialNumberOf(certificatePem: string): string {
-  return new X509Certificate(certificatePem).serialNumber.toLowerCase();
+  return parsed(certificatePem).serialNumber.toLowerCase();
 }
 
 /** A certificate followed by others, such as those that lead to its CA. */

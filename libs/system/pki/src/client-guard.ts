@@ -38,9 +38,17 @@ export function isRevokedBy(revoked: ReadonlySet<string>, certificate: Partial<C
   return revoked.has(serialNumber) || organizationalUnits.some((unit) => revoked.has(unit));
 }
 
+/** Node decodes and hashes the whole certificate at each call, and a request needs its caller several times. */
+const certificates = new WeakMap<TLSSocket, ClientCertificate | undefined>();
+
 /** Undefined unless TLS has verified one. */
 export function clientCertificateOf(socket: TLSSocket): ClientCertificate | undefined {
   if (!socket.authorized || socket.destroyed) return undefined;
+  if (!certificates.has(socket)) certificates.set(socket, readCertificate(socket));
+  return certificates.get(socket);
+}
+
+function readCertificate(socket: TLSSocket): ClientCertificate | undefined {
   const { subject, serialNumber } = socket.getPeerCertificate();
   if (subject === undefined) return undefined;
   const { CN = [], O = [], OU = [] } = subject;

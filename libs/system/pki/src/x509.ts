@@ -138,7 +138,7 @@ function alternativeNamesOf(csr: x509.Pkcs10CertificateRequest): x509.SubjectAlt
 }
 
 async function signLeaf(ca: KeyPair, publicKey: x509.PublicKey, holder: Holder, purpose: Purpose): Promise<string> {
-  const issuer = new x509.X509Certificate(ca.certificatePem);
+  const issuer = parsedIssuer(ca.certificatePem);
   if (issuer.notAfter.getTime() <= purpose.nowMs) {
     throw new Error(
       `the CA "${issuer.subject}" expired at ${issuer.notAfter.toISOString()}; check the clock or renew the CA`,
@@ -163,6 +163,18 @@ async function signLeaf(ca: KeyPair, publicKey: x509.PublicKey, holder: Holder, 
     ],
   });
   return certificate.toString("pem");
+}
+
+/** A server has three CAs. Past this, the cache is emptied. */
+const issuersMax = 8;
+const issuers = new Map<string, x509.X509Certificate>();
+
+/** Parsing the CA's certificate costs far more than a signature, and a host gets a dozen certificates at once. */
+function parsedIssuer(certificatePem: string): x509.X509Certificate {
+  const issuer = issuers.get(certificatePem) ?? new x509.X509Certificate(certificatePem);
+  if (issuers.size >= issuersMax) issuers.clear();
+  issuers.set(certificatePem, issuer);
+  return issuer;
 }
 
 function holderOf(request: CertificateNames & Pick<CertificateRequest, "organizationalUnits">): Holder {
