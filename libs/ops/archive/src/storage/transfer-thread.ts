@@ -4,6 +4,9 @@ import { BackupError } from "@triarch/backup";
 import type { Platform } from "@triarch/platform";
 import type { Transfers } from "./transfers.ts";
 
+/** A join or a rotation changes the recovery file several times in a row, and a start costs far more than such a call. */
+const lingerMs = 15_000;
+
 export interface TransferRequest {
   readonly id: number;
   readonly method: keyof Transfers;
@@ -21,6 +24,7 @@ export class TransferThread {
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   #worker: Worker | undefined;
   #nextId = 0;
+  #calledAtMs = -Infinity;
   #isClosed = false;
 
   constructor(platform: Platform) {
@@ -34,6 +38,7 @@ export class TransferThread {
   ): Promise<Awaited<ReturnType<Transfers[Method]>>> {
     const response = Promise.withResolvers<Awaited<ReturnType<Transfers[Method]>>>();
     if (this.#isClosed) return Promise.reject(new BackupError("backups are stopping"));
+    this.#calledAtMs = this.#platform.clock.monotonicMs();
     const id = this.#nextId++;
     this.#pending.set(id, response as PromiseWithResolvers<unknown>);
     this.#worker ??= this.#start();
@@ -41,9 +46,10 @@ export class TransferThread {
     return response.promise;
   }
 
-  /** Frees the thread's memory unless a call is in flight. The next call starts it again. */
+  /** Frees the thread's memory unless a call is in flight or was recent. The next call starts it again. */
   async release(): Promise<void> {
-    if (this.#pending.size === 0) await this.#stop("the transfer thread was released");
+    const isIdle = this.#pending.size === 0 && this.#platform.clock.monotonicMs() - this.#calledAtMs >= lingerMs;
+    if (isIdle) await this.#stop("the transfer thread was released");
   }
 
   /** Fails the calls in flight. */
