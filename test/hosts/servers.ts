@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import { until } from "../support/until.ts";
 import { patienceMs, type TestHost } from "./test-host.ts";
 
+/** Each `status` makes more than a dozen TLS handshakes, with servers that are busy starting. */
+export const statusPollMs = 1_000;
+
 /** The first host creates the cluster, and the others join it together. */
 export async function formCluster(
   [first, ...others]: readonly TestHost[],
@@ -18,12 +21,17 @@ export async function formCluster(
 
 /** Waits until `status` shows that many voters and no problem. */
 export function healthy(server: Pick<TestHost, "status">, voters: number) {
-  return until(`${voters} healthy voters`, patienceMs, async () => {
-    const status = await server.status();
-    assert.deepEqual(status.problems, []);
-    assert.equal(status.members.filter(({ role }) => role === "leader" || role === "follower").length, voters);
-    return status;
-  });
+  return until(
+    `${voters} healthy voters`,
+    patienceMs,
+    async () => {
+      const status = await server.status();
+      assert.deepEqual(status.problems, []);
+      assert.equal(status.members.filter(({ role }) => role === "leader" || role === "follower").length, voters);
+      return status;
+    },
+    statusPollMs,
+  );
 }
 
 /** The ConfigMaps that the test has created in the default namespace. */

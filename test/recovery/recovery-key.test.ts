@@ -11,7 +11,7 @@ import { callPeer } from "@triarch/host";
 import { clusterPaths, readTls } from "@triarch/host-files";
 import { requestJson } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
-import { configMaps } from "../hosts/servers.ts";
+import { configMaps, statusPollMs } from "../hosts/servers.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
@@ -38,7 +38,7 @@ t.test("the recovery key", { timeout, skip: await needsKubectl() }, async (t) =>
         assert.match(status, pattern);
         return status;
       },
-      500,
+      statusPollMs,
     );
   const password = async () => atob(await server.kubectl("get", "secret", "db", "-o", "jsonpath={.data.password}"));
   const issue = async (user: string, group: string) =>

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const startTimeoutMs = 240_000;
-/** Node's compile cache, which the processes share. */
-const compileCache = join(tmpdir(), "triarch-compile-cache");
+/** Node's compile cache, which the processes share. One that is killed saves nothing, so they use the runner's. */
+const compileCache = process.env["NODE_COMPILE_CACHE"] ?? join(tmpdir(), "triarch-compile-cache");
 /** How much of the end of a process's standard error is kept. */
 const errorTextMax = 8_000;
 
