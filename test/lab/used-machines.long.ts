@@ -94,3 +94,27 @@ t.test("a server behind NAT, and an agent with the remains of Flannel", { timeou
   await agent.run(commands.join("\n"));
   t.match(await until("pod traffic", patienceMs, () => server.triarch("doctor", "--cluster")), /^a1 to s1 +ok/m);
 });
+
+t.test("a server of another cluster, whose engine's disk is nearly full", { timeout, skip }, async (t) => {
+  const lab = await HostLab.of(t);
+  const first = await lab.addHost("s1", "192.0.2.11");
+  const second = await lab.addHost("s2", "192.0.2.12", {
+    prepare: (disk) => disk.addVolume("/var/lib/docker", "100m"),
+  });
+  await second.run("fallocate --length 96M /var/lib/docker/filler");
+  t.match(await second.run(`${install} 2>&1`), "of the disk of /var/lib/docker is free");
+  await first.run("triarch service install server --cluster-init");
+  await until(
+    "status to name the pressure",
+    patienceMs,
+    async () => /s2 has DiskPressure/.exec(await second.triarch("status"))?.[0],
+  );
+  const token = await first.triarch("token", "create", "--role", "server");
+  const join = `triarch service install server --join ${first.url} --token ${token}`;
+  const refusal = await second.machine.attempt(join);
+  t.match(refusal, { exitCode: 1, stderr: "has other CAs" });
+  t.equal(await second.run("systemctl is-active triarch-server"), "active");
+  await second.run(/`(triarch down .*)`/.exec(refusal.stderr)?.[1] ?? "false");
+  t.match(await second.run(join), "triarch doctor --cluster");
+  t.match(await second.run(join), "is ready", "a join of its own cluster may be repeated");
+});

@@ -6,6 +6,7 @@ import {
   hostOptions,
   readConfigFile,
   recoveryKeyNotice,
+  requireSameCluster,
   startUnit,
   systemctlOn,
   systemdUnit,
@@ -65,6 +66,10 @@ export async function serviceInstallCommand(
   const file = join(flags.unitDir ?? systemUnitDir, unitName(role));
   await platform.files.mkdir(flags.unitDir ?? systemUnitDir, { recursive: true });
   const { kind, paths } = await inspectDataDirectory(options.dataDir, { platform });
+  const { dataDir, joinUrl } = options;
+  // A configuration file may still name the token of the first join, so only a flag asks for a new one.
+  const asksToJoin = joinUrl !== undefined && (flags.token ?? flags.tokenFile) !== undefined && !options.rejoin;
+  if (kind !== "empty" && asksToJoin) await requireSameCluster(platform, { role, dataDir, joinUrl });
   if (managed) await new SupervisorClient(paths, { platform }).shutDown();
   // A unit that keeps failing would start again during the enrolment.
   if (managed && platform.files.existsSync(file)) await systemctlOn(platform)("stop", unitName(role));
@@ -78,6 +83,10 @@ export async function serviceInstallCommand(
   await systemctlOn(platform)("daemon-reload");
   await systemctlOn(platform)("enable", unitName(role));
   await startHost(platform, options, flags.wait ?? 0, signal);
+  if (kind === "empty" && joinUrl !== undefined)
+    platform.console.log(
+      "Pod traffic between the hosts is not tested yet; run `triarch doctor --cluster` on a server.",
+    );
   const notice = role === "server" ? await recoveryKeyNotice(platform, paths) : undefined;
   if (notice !== undefined) platform.console.log(printable(`Next, ${notice}.`));
   return 0;

@@ -9,6 +9,7 @@ import {
 import { problemLine, type StatusFacts } from "../src/status/facts.ts";
 import type { MemberStatus } from "../src/status/members.ts";
 import { networkWarnings } from "../src/status/network-warnings.ts";
+import { pressureWarnings } from "../src/status/pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
 
 const hourMs = 3_600_000;
@@ -175,4 +176,11 @@ t.test("servers that a third-party network does not reach get a warning", async 
   const facts = { ...healthy, api: { ...api, nodes: [{ ...node, name: "s2" }] } };
   t.match(networkWarnings({ ...facts, reports: names.map((name) => report(name, change)) }), [/so s1, s3 cannot/]);
   t.strictSame(networkWarnings(facts), []);
+});
+
+t.test("a ready node under pressure gets a warning", async (t) => {
+  t.match(pressureWarnings([{ ...node, name: "a1", pressures: ["DiskPressure"] }]), [
+    /a1 has DiskPressure.*free space/,
+  ]);
+  t.strictSame(pressureWarnings([node]), []);
 });

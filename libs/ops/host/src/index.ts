@@ -1,5 +1,6 @@
 export { discoverCa } from "./join/join-client.ts";
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
+export { requireSameCluster } from "./join/same-cluster.ts";
 export { checkAccidentalMove } from "./machine/accidental-move.ts";
 export { advisory, check, requirePassed, type Check } from "./machine/check.ts";
 export { checkModules, checkPorts, checkSystem } from "./machine/checks.ts";

@@ -125,6 +125,13 @@ t.test("a network manager must leave the pods' interfaces alone", async (t) => {
   t.same(await running("dhcpcd", "denyinterfaces veth* cni*"), []);
 });
 
+t.test("a nearly full disk of the runtime is reported", async (t) => {
+  t.match(await warnings(agent, { df: "1K-blocks Avail\n 400000 15000\n" }), [
+    /under 5% of the disk of .var.lib.docker/,
+  ]);
+  t.same(await warnings(agent, { df: "1K-blocks Avail\n 400000 25000\n" }), []);
+});
+
 t.test("a proxy that would get kubectl's requests is reported", async (t) => {
   const found = (NO_PROXY: string) => checkProxyVariables(server, { https_proxy: "http://proxy", NO_PROXY });
   t.match(found("localhost,10.0.0.50,not/a/range"), [{ remedy: "add 10.0.0.5,10.96.0.0/16 to NO_PROXY" }]);
@@ -184,6 +191,7 @@ t.test("a slow disk is reported, and one slow sync is not", async (t) => {
 t.test("only an engine on this machine, run by root, is accepted", async (t) => {
   t.match(await checkDockerEngine("tcp://127.0.0.1:1"), { result: "failed", detail: /remote engine/ });
   t.match(checkEngineInfo({ SecurityOptions: ["name=seccomp", "name=rootless"] }), { result: "failed" });
+  t.match(checkEngineInfo({ SecurityOptions: ["name=userns"] }), { result: "warning", detail: "userns-remap" });
   t.match(checkEngineInfo({ OperatingSystem: "Docker Desktop" }), { result: "failed" });
   t.match(checkEngineInfo({ OperatingSystem: "Debian", SecurityOptions: null }), { result: "ok" });
 });

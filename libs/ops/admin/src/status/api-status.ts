@@ -31,6 +31,8 @@ export interface NodeStatus {
   readonly ready: boolean;
   /** The message of its Ready condition, if it lacks only a pod network. */
   readonly networkProblem?: string;
+  /** The conditions, such as DiskPressure, that are true. Absent if none is. */
+  readonly pressures?: readonly string[];
   readonly internalIp: string;
   readonly podCidr: string;
   readonly runtime: string;
@@ -152,10 +154,14 @@ function nodeStatus(platform: Platform, node: Node, lease: Lease | undefined): N
   // The node controller corrects the condition only after its own grace period, which begins again at each start.
   const isSilent = platform.clock.nowMs() - Date.parse(renewTime) > leaseDurationSeconds * 1_000 + clockSkewMaxMs;
   const { status: readiness, message = "" } = status?.conditions?.find(({ type }) => type === "Ready") ?? {};
+  const pressures = ["DiskPressure", "MemoryPressure", "PIDPressure"].filter((type) =>
+    status?.conditions?.some((condition) => condition.type === type && condition.status === "True"),
+  );
   return {
     name: metadata?.name ?? "",
     ready: readiness === "True" && !isSilent,
     ...(!isSilent && message.startsWith(networkNotReadyMessage) && { networkProblem: message }),
+    ...(pressures.length > 0 && { pressures }),
     internalIp: hostAddresses(node)[0] ?? "",
     podCidr: spec?.podCIDR ?? "",
     runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",

@@ -28,6 +28,7 @@ import { problemLine, type MachineFacts, type StatusFacts, type StatusProblem } 
 import { hostsOf } from "./host-problems.ts";
 import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
 import { networkWarnings } from "./network-warnings.ts";
+import { pressureWarnings } from "./pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { runbookSections } from "./runbook.ts";
 import { scheduleReportOf, type ScheduleReport } from "./snapshots.ts";
@@ -156,7 +157,7 @@ function summarize(
   { isServing, snapshots }: { readonly isServing: boolean; readonly snapshots: ScheduleReport | undefined },
 ): ClusterStatus {
   const problems = clusterProblems(facts);
-  const warnings = networkWarnings(facts);
+  const warnings = [...networkWarnings(facts), ...pressureWarnings(facts.api?.nodes ?? [])];
   return {
     clusterId,
     runtime,

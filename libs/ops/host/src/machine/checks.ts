@@ -36,7 +36,7 @@ export async function checkPorts(
           "address",
           false,
           `${address} is not an address of this host`,
-          "correct --bind-address or --advertise-address",
+          "correct --bind-address or --advertise-address; an address that NAT forwards to this host belongs in --tls-san",
         ),
       ];
     const isUnique = wanted.findIndex((other) => other.port === port) === i;

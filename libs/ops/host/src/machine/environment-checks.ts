@@ -1,7 +1,7 @@
 // What makes a host that starts correctly unreliable or exposed. All results are warnings.
 import { dirname, join } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
-import { hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files";
+import { hasWorker, hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files";
 import { tryCommand } from "@triarch/machine";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -14,6 +14,7 @@ import { checkForwardRules } from "./forward-rules.ts";
 import { checkNetworkManagers } from "./network-managers.ts";
 import { checkOutgoingRules, checkProxyVariables } from "./outgoing-rules.ts";
 import { checkRejectRules } from "./reject-rules.ts";
+import { checkImageDisk } from "./worker-checks.ts";
 
 /** Private, shared, loopback and link-local ranges, and those for documentation and benchmarks. */
 const unroutedRanges = [
@@ -45,6 +46,7 @@ export async function checkSurroundings(
     managesNetwork(host) ? checkForwardRules(host, run) : [],
     managesNetwork(host) ? checkForeignRoutes(host, { isNew, run }) : [],
     managesNetwork(host) ? checkOutgoingRules(host, run) : [],
+    managesNetwork(host) && hasWorker(host) ? checkImageDisk(host, run) : [],
     checkSandboxImage(host),
     checkTimeSync(run),
     managesNetwork(host) ? checkNetworkManagers(run) : [],

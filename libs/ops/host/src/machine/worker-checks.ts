@@ -13,6 +13,7 @@ import {
 } from "@triarch/machine";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { advisory, check, type Check } from "./check.ts";
+import type { RunProgram } from "./firewall-checks.ts";
 
 /** What the checks need of `docker info`. */
 export interface EngineInfo {
@@ -21,6 +22,8 @@ export interface EngineInfo {
 }
 
 const networkPackages = ["iproute2", "iptables", "conntrack"];
+/** The kubelet's default threshold for evictions. */
+const freeShareMin = 0.05;
 
 export async function checkPackages(
   platform: Platform,
@@ -91,6 +94,21 @@ export function checkEngineInfo({ OperatingSystem = "", SecurityOptions }: Engin
   const remedy = "install the system's Docker Engine, and unset DOCKER_HOST";
   if (OperatingSystem.includes("Docker Desktop"))
     return check("Docker Engine", false, "Docker Desktop runs containers in a virtual machine", remedy);
+  if (SecurityOptions?.includes("name=userns") === true) {
+    const problem = "the Docker Engine has userns-remap, so privileged pods and those with hostNetwork cannot start";
+    return advisory(
+      check("Docker Engine", false, problem, "remove userns-remap from /etc/docker/daemon.json, and restart Docker"),
+    );
+  }
   const isRootless = SecurityOptions?.includes("name=rootless") === true;
   return check("Docker Engine", !isRootless, "the Docker Engine is rootless", remedy);
+}
+
+/** At the runtimes' default paths. `status` reports the pressure of a running node wherever they are. @returns only findings */
+export async function checkImageDisk({ settings }: HostOutline, run: RunProgram): Promise<readonly Check[]> {
+  const folder = setting(settings, "runtime") === "docker" ? "/var/lib/docker" : "/var/lib/containerd";
+  const [, size, free] = /(\d+) +(\d+)$/m.exec((await run("df", ["--output=size,avail", folder])).stdout) ?? [];
+  if (size === undefined || Number(free) >= Number(size) * freeShareMin) return [];
+  const problem = `under ${100 * freeShareMin}% of the disk of ${folder} is free, so the node will run no pods`;
+  return [advisory(check("image disk", false, problem, "free space there"))];
 }
