@@ -99,10 +99,14 @@ t.test("a server of another cluster, whose engine's disk is nearly full", { time
   const lab = await HostLab.of(t);
   const first = await lab.addHost("s1", "192.0.2.11");
   const second = await lab.addHost("s2", "192.0.2.12", {
-    prepare: (disk) => disk.addVolume("/var/lib/docker", "100m"),
+    prepare: (disk) => disk.addVolume("/var/lib/docker", "400m"),
   });
-  await second.run("fallocate --length 96M /var/lib/docker/filler");
-  t.match(await second.run(`${install} 2>&1`), "of the disk of /var/lib/docker is free");
+  await second.run("fallocate --length 398M /var/lib/docker/filler");
+  t.match(await second.run(`${install} --wait 0 2>&1`), "of the disk of /var/lib/docker is free");
+  await until("the unit to say why it waits", patienceMs, () =>
+    second.run("systemctl show --property StatusText triarch-server | grep 'kubelet keeps exiting'"),
+  );
+  await second.run("truncate --size 385M /var/lib/docker/filler; systemctl start triarch-server");
   await first.run("triarch service install server --cluster-init");
   await until(
     "status to name the pressure",

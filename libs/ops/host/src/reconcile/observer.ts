@@ -152,6 +152,8 @@ export class Observer {
     const startedAtMs = groups.started(worker.kubelet.process)?.startedAtMs;
     if (startedAtMs === undefined) return "the kubelet is starting";
     if (this.#readyKubelets.get(host) === startedAtMs) return undefined;
+    const crashLoop = groups.crashLoopOf(worker.kubelet.process);
+    if (crashLoop !== undefined) return crashLoop;
     const server = Math.floor(this.#platform.clock.monotonicMs() / 1_000);
     try {
       const kube = serverClient(this.#platform, topology, { identity: `${host}-kubelet`, server, timeoutMs: 2_000 });

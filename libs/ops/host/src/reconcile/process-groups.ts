@@ -95,16 +95,20 @@ export class ProcessGroups {
     this.#writtenBundle = bundle.content;
   }
 
+  /** Undefined unless the process keeps exiting. */
+  crashLoopOf(name: string): string | undefined {
+    const status = this.#supervisor.processes.get(name)?.status;
+    if (status === undefined || !isCrashLooping(status)) return undefined;
+    return `${name} keeps exiting (${status.lastExit}); see ${status.logFile}`;
+  }
+
   /** One line for each process that keeps exiting, and for each check that a kube-proxy fails. */
   async problems(host: string): Promise<readonly string[]> {
     const children = stopOrder.flatMap((group) => this.#childrenOf(host, group));
-    const failing = children.map((child) => child.status).filter(isCrashLooping);
+    const failing = children.flatMap(({ spec }) => this.crashLoopOf(spec.name) ?? []);
     const proxies = children.filter(({ spec, status }) => isProxy(spec) && status.state === "running");
     const checks = await Promise.all(proxies.map((options) => failedChecks(this.#platform, options)));
-    return [
-      ...failing.map(({ name, lastExit, logFile }) => `${name} keeps exiting (${lastExit}); see ${logFile}`),
-      ...checks.flat(),
-    ];
+    return [...failing, ...checks.flat()];
   }
 
   #wantedOf(host: string, group: SupervisedGroup): readonly HostProcess[] {
