@@ -1,6 +1,5 @@
 export { discoverCa } from "./join/join-client.ts";
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
-export { requireSameCluster } from "./join/same-cluster.ts";
 export { checkAccidentalMove } from "./machine/accidental-move.ts";
 export { advisory, check, requirePassed, type Check } from "./machine/check.ts";
 export { checkModules, checkPorts, checkSystem } from "./machine/checks.ts";
@@ -30,6 +29,7 @@ export {
 } from "./run/host-options.ts";
 export { InstalledHost } from "./run/installed-host.ts";
 export { hostLogger, runHost } from "./run/run-host.ts";
+export { requireSameCluster } from "./run/same-cluster.ts";
 export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
 export { callServer } from "./join/join-client.ts";
 export { type LedgerResponse, type Renewal } from "./run/key-routes.ts";

@@ -5,7 +5,7 @@ import { hasFailed, OperationError } from "@triarch/operation";
 import { publicKeyPin, readOptionalFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { serverWithOtherCas } from "../peers/other-cas.ts";
-import { discoverCa } from "./join-client.ts";
+import { discoverCa } from "../join/join-client.ts";
 
 /** A server that does not respond proves nothing. @throws OperationError "wrongCluster" */
 export async function requireSameCluster(
