@@ -1,20 +1,19 @@
 // Executes docs/guides/postgresql.md on three servers. A client outside the machines records every acknowledged row.
 // The times are printed, not asserted. ROUNDS repeats each loss, by turns with and without the carrier.
 import { existsSync } from "node:fs";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { needsLab } from "@triarch/lab";
-import { localImage, tryCommand } from "@triarch/machine";
-import { addOnProgram, commitFlags, copyContent, needsAddOns } from "../addons/images.ts";
+import { tryCommand } from "@triarch/machine";
+import { addOnProgram, needsAddOns } from "../addons/images.ts";
 import { imageOf, postgresContent, postgresHome } from "../addons/operator-installs.ts";
-import { shellBlocks } from "../docs/shell-blocks.ts";
-import { top } from "../support/cluster.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { HostLab } from "./host-lab.ts";
-import { dataDir, quoted, type LabHost } from "./lab-host.ts";
+import type { LabHost } from "./lab-host.ts";
+import { Recipe } from "./recipe.ts";
 import { awaitCommitments } from "./writers.ts";
 
 const [timeout, patienceMs] = [3_600_000, 420_000];
@@ -26,38 +25,17 @@ const skip =
   needsAddOns("cloudnative-pg", "cloudnative-pg.yaml") ||
   (await needs(needsLab(), needsKubectl()));
 
-/** @returns a function that adds a server with the images and the operator's manifest */
-async function prepareServers(lab: HostLab) {
-  const folder = join(lab.lab.folder, "recipe");
-  const images = Object.entries({
+async function prepare(lab: HostLab): Promise<Recipe> {
+  const recipe = await Recipe.of(lab, "postgresql.md", {
     "ghcr.io/cloudnative-pg/cloudnative-pg:1.30.0": imageOf("cloudnative-pg", addOnProgram("cloudnative-pg")),
     "ghcr.io/cloudnative-pg/postgresql:15": await postgresContent(join(lab.lab.folder, "passwd")),
   });
-  for (const [index, [, content]] of images.entries()) {
-    await mkdir(join(folder, `${index}`), { recursive: true });
-    await copyContent(content, join(folder, `${index}`));
-  }
   // The lab has no registry, and no cgroup controllers for limits.
   const manifest = (await readFile(addOnProgram("cloudnative-pg.yaml"), "utf8"))
     .replace("imagePullPolicy: Always", "imagePullPolicy: IfNotPresent")
     .replace(/ +limits:\n +cpu: 100m\n +memory: 200Mi\n/, "");
-  await writeFile(join(folder, "cnpg-1.30.0.yaml"), manifest);
-  return async (number: number, member?: LabHost): Promise<LabHost> => {
-    const host = await lab.addHost(`s${number}`, `192.0.2.1${number}`, {
-      prepare: (disk) => disk.share(folder, "/srv/recipe"),
-    });
-    const flags = member
-      ? `--join ${member.url} --token ${await member.triarch("token", "create", "--role", "server")}`
-      : "--cluster-init --node-failover 10s";
-    await host.run(`triarch service install server --worker ${flags}`);
-    for (const [index, [tag, content]] of images.entries()) {
-      const commit = `docker commit ${quoted(commitFlags(content))} $id ${tag}`;
-      await host.run(
-        `id=$(docker create ${localImage}); docker cp /srv/recipe/${index}/. $id:/; ${commit}; docker rm $id`,
-      );
-    }
-    return host;
-  };
+  await writeFile(join(recipe.folder, "cnpg-1.30.0.yaml"), manifest);
+  return recipe;
 }
 
 class Database {
@@ -165,13 +143,10 @@ async function writeBeside(host: LabHost, instance: string): Promise<void> {
 t.setTimeout(timeout);
 t.test("PostgreSQL on the default class", { timeout, skip }, async (t) => {
   const lab = await HostLab.of(t);
-  const addServer = await prepareServers(lab);
-  const blocks = shellBlocks(await readFile(join(top, "docs/guides/postgresql.md"), "utf8")).values();
-  const follow = (host: LabHost, variables = {}) =>
-    host.run(`cd /srv/recipe\n${blocks.next().value?.commands}`, { KUBECONFIG: `${dataDir}/kubeconfig`, ...variables });
-  const s1 = await addServer(1);
-  const database = new Database(lab, [s1, await addServer(2, s1), await addServer(3, s1)]);
-  await follow(s1);
+  const recipe = await prepare(lab);
+  const s1 = await recipe.addServer(1);
+  const database = new Database(lab, [s1, await recipe.addServer(2, s1), await recipe.addServer(3, s1)]);
+  await recipe.follow(s1);
   await database.open();
   t.match(await s1.triarch("forecast"), /Cluster\/db +cannot be known[^]*only copy is there: default\/db-\d \(1Gi\)/);
 
@@ -184,7 +159,7 @@ t.test("PostgreSQL on the default class", { timeout, skip }, async (t) => {
   }
 
   t.comment("asynchronous replicas, fenced in place");
-  await follow(s1);
+  await recipe.follow(s1);
   await until("the change to reach the pods", patienceMs, async () => {
     const values = await s1.kubectl(
       "get",
@@ -207,8 +182,8 @@ t.test("PostgreSQL on the default class", { timeout, skip }, async (t) => {
 
   const { lost, via, instance } = await database.losePrimary(t, { keepsCarrier: true });
   await lost.machine.cutPower();
-  await follow(via, { NODE: lost.name, INSTANCE: instance });
-  database.hosts.splice(database.hosts.indexOf(lost), 1, await addServer(4, via));
+  await recipe.follow(via, { NODE: lost.name, INSTANCE: instance });
+  database.hosts.splice(database.hosts.indexOf(lost), 1, await recipe.addServer(4, via));
   await database.awaitWhole();
   const rebuilt = await via.kubectl(
     "get",
