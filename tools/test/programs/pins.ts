@@ -42,6 +42,13 @@ const certManager = (name: string): Source => ({
   path: `/app/cmd/${name}/${name}`,
 });
 
+const seaweedCsiVersion = "v1.4.29";
+const seaweedCsi = (name: string): Source => ({
+  kind: "image",
+  image: `chrislusf/${name}:${seaweedCsiVersion}`,
+  path: `/${name}`,
+});
+
 export const pins: Readonly<Record<string, Source>> = {
   "etcdctl-3.7.4": go("go.etcd.io/etcd/etcdctl/v3@v3.7.4"),
 
@@ -62,6 +69,14 @@ export const pins: Readonly<Record<string, Source>> = {
   "snapshot-controller": go(snapshotter, "cmd/snapshot-controller"),
   "snapshot-manifests": moduleFile(snapshotter, "deploy/kubernetes"),
   "snapshot-crds": moduleFile(`${csi}/external-snapshotter/client/v8@v8.6.0`, "config/crd"),
+
+  livenessprobe: go(`${csi}/livenessprobe@v1.1.1-0.20261123145223-11bc0d8e45f8`, "cmd/livenessprobe"),
+  "seaweedfs-csi-driver": seaweedCsi("seaweedfs-csi-driver"),
+  "seaweedfs-mount": seaweedCsi("seaweedfs-mount"),
+  "seaweedfs-csi.yaml": {
+    kind: "download",
+    url: `https://raw.githubusercontent.com/seaweedfs/seaweedfs-csi-driver/${seaweedCsiVersion}/deploy/kubernetes/seaweedfs-csi.yaml`,
+  },
 
   // Not every module proxy has the cli-runtime that it names, v0.33.12.
   velero: { ...go(velero, "cmd/velero"), replace: ["k8s.io/cli-runtime@v0.33.4"] },
