@@ -14,7 +14,9 @@ export function ForecastView(): ReactNode {
         <Loaded live={live}>
           {(matrix) => (
             <>
-              <p className="notice neutral">Summary: {matrix.summary}.</p>
+              <p className="notice neutral">
+                Summary: {matrix.summary}. {matrix.assumption}
+              </p>
               <PagedTable
                 label="Workloads against machines"
                 page={matrix.workloads}

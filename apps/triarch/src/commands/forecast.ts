@@ -2,7 +2,15 @@
 import colours from "picocolors";
 import { openCluster, type ClusterTarget } from "@triarch/access";
 import { readForecast } from "@triarch/admin";
-import { isLasting, lossTitle, outcomeText, summaryLine, type Forecast, type LossForecast } from "@triarch/forecast";
+import {
+  driversText,
+  isLasting,
+  lossTitle,
+  outcomeText,
+  summaryLine,
+  type Forecast,
+  type LossForecast,
+} from "@triarch/forecast";
 import { printable, printableJson, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 
@@ -30,6 +38,8 @@ function render(forecast: Forecast): string {
   const remedies = new Map(causes.map(({ code, remedy }) => [code, remedy]));
   const parts = forecast.losses.map(renderLoss);
   if (remedies.size > 0) parts.push(renderTable(["CAUSE", "REMEDY"], [...remedies]));
+  const assumption = driversText(forecast);
+  if (assumption !== undefined) parts.push(printable(assumption));
   return [...parts, `Summary: ${summaryLine(forecast)}.`].join("\n\n");
 }
 

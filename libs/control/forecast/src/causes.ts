@@ -35,6 +35,23 @@ const texts = {
     "new pods need a webhook whose backends are lost too",
     "run the webhook on two nodes, and exempt its own namespace from it",
   ],
+  quota: ["a quota rejects its successor", "leave room in the quota for the pods of one node"],
+  majority: [
+    "it loses its majority, which a replicated database needs",
+    "run three replicas or more, and at most one on each node",
+  ],
+  primary: [
+    "a Service selects only its lost pods, and the application decides whether another takes over",
+    "rehearse it with `triarch drill run machine-loss`",
+  ],
+  ordered: [
+    "its StatefulSet first waits for a pod that is not ready",
+    "fix that pod, or use podManagementPolicy: Parallel",
+  ],
+  newTemplate: ["its successor would run a changed template", "finish or undo the rollout"],
+  emptyDir: ["its successor starts with an empty emptyDir", "keep what must survive in a claim"],
+  fileServer: ["the server of its volume is lost", "use replicated storage, or a file server outside the cluster"],
+  noDriver: ["its next node lacks the CSI driver", "run the driver on every node that the pod may use"],
   operator: ["another program decides what happens", "rehearse it with `triarch drill run machine-loss`"],
   setting: ["a setting changes scheduling or evictions", "rehearse it with `triarch drill run machine-loss`"],
 } as const;
@@ -52,16 +69,17 @@ export function cause(code: CauseCode, detail?: string): Cause {
   return { code, message: detail === undefined ? message : `${message}: ${detail}`, remedy };
 }
 
+export interface Move {
+  readonly outcome: "moves";
+  /** It grows from the creation of the successor to that one's readiness. */
+  readonly afterMs: number;
+  readonly causes: readonly Cause[];
+  /** Otherwise the pod stays terminating until its node returns. */
+  readonly isRemoved: boolean;
+}
+
 /** What becomes of one pod that the loss takes away. */
-export type Fate =
-  /** `afterMs` grows from the creation of its successor to that one's readiness. */
-  | {
-      readonly outcome: "moves";
-      readonly afterMs: number;
-      readonly causes: readonly Cause[];
-      readonly isRemoved: boolean;
-    }
-  | { readonly outcome: "unknown" | "waits" | "unplaceable"; readonly causes: readonly Cause[] };
+export type Fate = Move | { readonly outcome: "unknown" | "waits" | "unplaceable"; readonly causes: readonly Cause[] };
 
 export function stuck(outcome: Exclude<Fate["outcome"], "moves">, code: CauseCode, detail?: string): Fate {
   return { outcome, causes: [cause(code, detail)] };

@@ -13,6 +13,7 @@ import {
   type Pod,
   type PodDisruptionBudget,
   type PodTemplateSpec,
+  type ResourceQuota,
   type Service,
   type StorageClass,
   type ValidatingWebhook,
@@ -25,7 +26,12 @@ import { claimKeys, type Listers } from "@triarch/scheduling";
 export interface Owner {
   readonly metadata?: ObjectMeta | undefined;
   readonly spec?:
-    | { readonly selector?: LabelSelector; readonly template?: PodTemplateSpec; readonly podReplacementPolicy?: string }
+    | {
+        readonly replicas?: number;
+        readonly selector?: LabelSelector;
+        readonly template?: PodTemplateSpec;
+        readonly podReplacementPolicy?: string;
+      }
     | undefined;
 }
 
@@ -50,6 +56,7 @@ export interface ClusterState {
   readonly namespaces: readonly Namespace[];
   readonly services: readonly Service[];
   readonly budgets: readonly PodDisruptionBudget[];
+  readonly quotas: readonly ResourceQuota[];
   readonly claims: readonly PersistentVolumeClaim[];
   readonly volumes: readonly PersistentVolume[];
   readonly storageClasses: readonly StorageClass[];
@@ -69,6 +76,8 @@ export class IndexedState {
   /** Those that occupy a node. */
   readonly pods: readonly Pod[];
   readonly podsOn: (node: string) => readonly Pod[];
+  /** Also those that have no node yet. */
+  readonly podsIn: (namespace: string) => readonly Pod[];
   readonly listers: Listers;
   readonly #owner: (uid: string) => Owner | undefined;
 
@@ -76,6 +85,7 @@ export class IndexedState {
     this.state = state;
     this.pods = state.pods.filter((pod) => nodeOf(pod) !== "" && !hasEnded(pod));
     this.podsOn = grouped(this.pods, nodeOf);
+    this.podsIn = grouped(state.pods, namespaceOf);
     this.#owner = keyed(state.owners, ({ metadata }) => metadata?.uid ?? "");
     const uses = this.pods.flatMap((pod) => claimKeys(pod).map((claim) => ({ claim, pod })));
     const usesOf = grouped(uses, ({ claim }) => claim);

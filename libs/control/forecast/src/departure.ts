@@ -1,11 +1,12 @@
 // Whether and when a pod of a lost machine gets a successor.
-import type { Job, Node, Pod } from "@triarch/apimachinery";
+import type { Job, Node, Pod, StatefulSet } from "@triarch/apimachinery";
 import { backoffDelayMs } from "@triarch/base";
-import { exclusiveClaims, hasDefaultToleration, mobilityOf } from "@triarch/failover";
-import { controllerOf, nameOf, planTaintEviction } from "@triarch/reconcile";
-import { cause, stuck, type Fate } from "./causes.ts";
-import type { IndexedState } from "./cluster-state.ts";
+import { claimsOf, exclusiveClaims, hasDefaultToleration, mobilityOf } from "@triarch/failover";
+import { controllerOf, nameOf, ordinalOf, planTaintEviction } from "@triarch/reconcile";
+import { cause, stuck, type Fate, type Move } from "./causes.ts";
+import { namespaceOf, type IndexedState } from "./cluster-state.ts";
 import type { Loss } from "./loss.ts";
+import { isServing } from "./workloads.ts";
 
 /** A Job counts a lost pod as a failure, and pauses before the next. */
 const jobBackoff = { firstMs: 10_000, maxMs: 600_000 };
@@ -13,8 +14,29 @@ const jobBackoff = { firstMs: 10_000, maxMs: 600_000 };
 /** @param node the pod's, with the taints of its loss */
 export function departureOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fate {
   const fate = removalOf(cluster, loss, pod, node);
-  if (fate.outcome !== "moves" || controllerOf(pod)?.kind !== "Job") return fate;
-  const { spec, status } = cluster.ownerOf(pod) as Job;
+  if (fate.outcome !== "moves") return fate;
+  const { kind } = controllerOf(pod) ?? {};
+  if (kind === "StatefulSet") return inStatefulSet(cluster, pod, fate);
+  return kind === "Job" ? inJob(cluster.ownerOf(pod) as Job, fate) : fate;
+}
+
+function inStatefulSet(cluster: IndexedState, pod: Pod, fate: Move): Fate {
+  const set = cluster.ownerOf(pod) as StatefulSet;
+  const { podManagementPolicy, updateStrategy } = set.spec ?? {};
+  const ordinal = ordinalOf(set, pod);
+  const earlier = cluster
+    .podsIn(namespaceOf(pod))
+    .find((other) => cluster.ownerOf(other) === set && ordinalOf(set, other) < ordinal && !isServing(other));
+  if (earlier !== undefined && podManagementPolicy !== "Parallel") return stuck("waits", "ordered", nameOf(earlier));
+  const isOutdated = pod.metadata?.labels?.["controller-revision-hash"] !== set.status?.updateRevision;
+  if (isOutdated && ordinal >= (updateStrategy?.rollingUpdate?.partition ?? 0)) return stuck("unknown", "newTemplate");
+  // Beside a claim, an emptyDir is scratch space. Without one, it probably holds the state.
+  const scratch = pod.spec?.volumes?.find(({ emptyDir }) => emptyDir !== undefined);
+  if (scratch === undefined || claimsOf(pod).length > 0) return fate;
+  return { ...fate, causes: [...fate.causes, cause("emptyDir", scratch.name)] };
+}
+
+function inJob({ spec, status }: Job, fate: Move): Fate {
   const failures = status?.failed ?? 0;
   const isIgnored = spec?.podFailurePolicy?.rules.some(
     ({ action, onPodConditions }) =>

@@ -7,6 +7,7 @@ import { cause, stuck, type Fate } from "./causes.ts";
 import { keyOf, nodeOf, type IndexedState } from "./cluster-state.ts";
 import { withoutSuccessor } from "./departure.ts";
 import type { Loss } from "./loss.ts";
+import { missingDriver } from "./storage.ts";
 
 export type Fates = Map<Pod, Fate>;
 
@@ -81,7 +82,8 @@ export class Placer {
     if (plan.kind === "node") {
       if (loss.machines.has(plan.nodeName)) return end(stuck("waits", "toleration"));
       this.#cache.setPod(successorKey(pod), successor, plan.nodeName);
-      return [];
+      const driver = missingDriver(this.#cluster, pod, plan.nodeName);
+      return driver === undefined ? [] : end(stuck("unplaceable", "noDriver", `${driver} on ${plan.nodeName}`));
     }
     if (plan.preemption?.kind !== "found") {
       const [reasons = ""] = plan.message.split(/\.(?: |$)/);

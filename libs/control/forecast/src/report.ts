@@ -33,6 +33,8 @@ export interface LossForecast {
 export interface Forecast {
   readonly workloads: readonly WorkloadId[];
   readonly losses: readonly LossForecast[];
+  /** The CSI drivers whose volumes are taken to survive every loss. */
+  readonly drivers: readonly string[];
 }
 
 export function isLasting({ outcome }: WorkloadForecast): boolean {
@@ -41,6 +43,11 @@ export function isLasting({ outcome }: WorkloadForecast): boolean {
 
 export function idText({ namespace, kind, name }: WorkloadId): string {
   return `${kind} ${namespace}/${name}`;
+}
+
+export function driversText({ drivers }: Forecast): string | undefined {
+  if (drivers.length === 0) return undefined;
+  return `This assumes that the volumes of ${drivers.join(", ")} stay available. Only that storage system knows which machines hold their data.`;
 }
 
 export function lossTitle({ kind, name }: LossForecast): string {

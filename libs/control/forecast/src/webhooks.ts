@@ -4,38 +4,40 @@ import { nameOf } from "@triarch/reconcile";
 import { cause, stuck, type Fate } from "./causes.ts";
 import { namespaceOf, type IndexedState } from "./cluster-state.ts";
 import type { Fates } from "./placement.ts";
-import { isServing, startupMsOf } from "./workloads.ts";
+import { backendsOf } from "./services.ts";
+import { startupMsOf } from "./workloads.ts";
 
 export interface PodWebhook {
   readonly name: string;
   /** Its `matchConditions` are taken to hold. */
   readonly admits: (pod: Pod) => boolean;
   readonly backends: readonly Pod[];
+  /** Undefined if it fails closed. */
+  readonly ignoredAfterMs: number | undefined;
 }
 
-/** Those that fail closed, see the creation of pods, and are served by pods. */
+/** Those that see the creation of pods and are served by pods. */
 export function podWebhooks(cluster: IndexedState): readonly PodWebhook[] {
   const namespaces = new Map<string, Labels>(
     cluster.state.namespaces.map((item) => [nameOf(item), item.metadata?.labels ?? {}]),
   );
   return cluster.state.webhooks
-    .filter(blocksPods)
-    .flatMap(({ name, clientConfig, namespaceSelector = {}, objectSelector = {} }) => {
-      const { namespace = "", name: serviceName } = clientConfig.service ?? {};
-      const matchLabels = cluster.listers.services(namespace).find((service) => nameOf(service) === serviceName)
-        ?.spec?.selector;
-      if (matchLabels === undefined) return [];
-      const selector = labelSelectorMatcher({ matchLabels });
-      const [inNamespace, onPod] = [labelSelectorMatcher(namespaceSelector), labelSelectorMatcher(objectSelector)];
-      return {
-        name,
-        admits: (pod: Pod) =>
-          inNamespace.matches(namespaces.get(namespaceOf(pod)) ?? {}) && onPod.matches(pod.metadata?.labels ?? {}),
-        backends: cluster.pods.filter(
-          (pod) => namespaceOf(pod) === namespace && isServing(pod) && selector.matches(pod.metadata?.labels ?? {}),
-        ),
-      };
-    });
+    .filter(seesPods)
+    .flatMap(
+      ({ name, clientConfig, failurePolicy, timeoutSeconds = 10, namespaceSelector = {}, objectSelector = {} }) => {
+        const { namespace = "", name: serviceName } = clientConfig.service ?? {};
+        const service = cluster.listers.services(namespace).find((candidate) => nameOf(candidate) === serviceName);
+        if (service?.spec?.selector === undefined) return [];
+        const [inNamespace, onPod] = [labelSelectorMatcher(namespaceSelector), labelSelectorMatcher(objectSelector)];
+        return {
+          name,
+          admits: (pod: Pod) =>
+            inNamespace.matches(namespaces.get(namespaceOf(pod)) ?? {}) && onPod.matches(pod.metadata?.labels ?? {}),
+          backends: backendsOf(cluster, service),
+          ignoredAfterMs: failurePolicy === "Ignore" ? 1_000 * timeoutSeconds : undefined,
+        };
+      },
+    );
 }
 
 /** @returns the fates with the times at which the successors are ready */
@@ -46,7 +48,9 @@ export function afterAdmission(fates: Fates, webhooks: readonly PodWebhook[]): F
     if (fate.outcome !== "moves") return fate;
     const needed = down.filter(({ admits }) => admits(pod));
     const names = needed.map(({ name }) => name).join(", ");
-    const waitMs = Math.max(0, ...needed.map((webhook) => (backAfterMs.get(webhook) ?? 0) - fate.afterMs));
+    const timeoutsMs = needed.reduce((sum, { ignoredAfterMs = 0 }) => sum + ignoredAfterMs, 0);
+    const closed = needed.filter(({ ignoredAfterMs }) => ignoredAfterMs === undefined);
+    const waitMs = timeoutsMs + Math.max(0, ...closed.map((webhook) => (backAfterMs.get(webhook) ?? 0) - fate.afterMs));
     if (waitMs === Infinity) return stuck("waits", "webhook", names);
     // The controller doubles its pause after each rejection, so it can wait twice as long as it must.
     const afterMs = fate.afterMs + 2 * waitMs + startupMsOf(pod);
@@ -63,17 +67,14 @@ export function afterAdmission(fates: Fates, webhooks: readonly PodWebhook[]): F
   return new Map([...fates].map(([pod, fate]) => [pod, readied(pod, fate)]));
 }
 
-function blocksPods({ failurePolicy, rules = [] }: ValidatingWebhook): boolean {
+function seesPods({ rules = [] }: ValidatingWebhook): boolean {
   const has = (list: readonly string[] | undefined, ...wanted: string[]): boolean =>
     ["*", ...wanted].some((word) => list?.includes(word));
-  return (
-    failurePolicy !== "Ignore" &&
-    rules.some(
-      ({ operations, apiGroups, resources, scope }) =>
-        has(operations, "CREATE") &&
-        has(apiGroups, "") &&
-        has(resources, "pods", "*/*", "pods/*", "pods/binding") &&
-        scope !== "Cluster",
-    )
+  return rules.some(
+    ({ operations, apiGroups, resources, scope }) =>
+      has(operations, "CREATE") &&
+      has(apiGroups, "") &&
+      has(resources, "pods", "*/*", "pods/*", "pods/binding") &&
+      scope !== "Cluster",
   );
 }

@@ -14,10 +14,10 @@ const lists = [
   "namespaces",
   "services",
   "budgets",
+  "quotas",
   "claims",
   "volumes",
   "storageClasses",
-  "csiNodes",
   "csiDrivers",
   "capacities",
   "webhooks",
@@ -38,13 +38,18 @@ function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "", ...set
     ...(Object.fromEntries(lists.map((name) => [name, [] as object[]])) as Record<(typeof lists)[number], object[]>),
     opaqueSetting: undefined as string | undefined,
     servers: servers.map((name: string) => ({ name, zone: "", isVoter: true, isUp: true })),
+    csiNodes: names.map((name) => ({ metadata: { name }, spec: { drivers: [{ name: "d" }] } })),
     nodeFailoverMs: 10_000,
     nodeMonitorGraceMs: 40_000,
     guards: names.map((node): object => ({ node, run: node, renewal: 1, commitment, callers: names })),
     roster: { id: "r", generation: 1, witnesses: names.map((node) => ({ node, run: node, since: 1 })) },
     nodes: names.map((name, index) => ({
       metadata: { name, labels: { [hostname]: name, ...(zones && { "topology.kubernetes.io/zone": zones[index] }) } },
-      status: { ...ready, allocatable: { cpu: "4", memory: "8Gi", pods: "110" } },
+      status: {
+        ...ready,
+        addresses: [{ address: `192.0.2.${index + 1}` }],
+        allocatable: { cpu: "4", memory: "8Gi", pods: "110" },
+      },
     })),
     ...settings,
   };
@@ -57,10 +62,15 @@ function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "", ...set
     add: (kind: string, name: string, nodes: string, spec: object = {}, ownerSpec: object = {}) => {
       const ownerReferences = kind === "Pod" ? [] : [{ kind, name, uid: name, controller: true }];
       if (["ReplicaSet", "StatefulSet", "Job"].includes(kind))
-        state.owners.push({ metadata: { uid: name }, spec: { template: { spec }, ...ownerSpec } });
+        state.owners.push({ metadata: { name, uid: name }, spec: { template: { spec }, ...ownerSpec } });
       for (const [index, nodeName] of nodes.split(" ").entries()) {
         state.pods.push({
-          metadata: { namespace: "a", name: `${name}${index || ""}`, labels: { app: name }, ownerReferences },
+          metadata: {
+            namespace: "a",
+            name: kind === "Pod" ? name : `${name}-${index}`,
+            labels: { app: name, index: `${index}` },
+            ownerReferences,
+          },
           spec: { containers: [], nodeName, tolerations: [{ ...unreachable, tolerationSeconds: 300 }], ...spec },
           status: ready,
         });
@@ -197,7 +207,7 @@ t.test("a webhook whose only backend is lost too", async (t) => {
     policy: "moves 25",
     web: "moves 55 webhook",
   });
-  t.same(withWebhook({ failurePolicy: "Ignore" }), { policy: "moves 25", web: "moves 25" });
+  t.same(withWebhook({ failurePolicy: "Ignore" }), { policy: "moves 45 webhook", web: "moves 45 webhook" });
 });
 
 t.test("a loss leaves no trace in the next", async (t) => {
@@ -220,7 +230,7 @@ t.test("only a forecast that was too hopeful fails in hindsight", async (t) => {
   const pods: Pod[] = state.pods;
   check.observe(pods, 30_000);
   check.observe(
-    pods.map((pod) => (pod.metadata?.name === "db" ? { ...pod, spec: { ...pod.spec!, nodeName: "n2" } } : pod)),
+    pods.map((pod) => (pod.metadata?.name === "db-0" ? { ...pod, spec: { ...pod.spec!, nodeName: "n2" } } : pod)),
     40_000,
   );
   t.has(Object.fromEntries(check.comparisons.map(({ workload, result }) => [workload.split("/")[1], result])), {
@@ -237,4 +247,69 @@ t.test("a Job pauses after a lost pod, or fails", async (t) => {
   add("Job", "retried", "n1", {}, { backoffLimit: 6 });
   add("Job", "once", "n1", {}, { backoffLimit: 0 });
   t.same(after("n1"), { retried: "moves 35", once: "waits jobFails" });
+});
+
+t.test("a full quota delays a successor, and an exceeded one rejects it", async (t) => {
+  const { add, after, state } = clusterOf();
+  add("ReplicaSet", "web", "n1", { ...cpus(1), terminationGracePeriodSeconds: 30 });
+  add("StatefulSet", "db", "n2", cpus(1));
+  const under = (name: string, limit: string) => {
+    const hard = { [name]: limit };
+    state.quotas = [
+      { metadata: { namespace: "a", name: "q" }, spec: { hard }, status: { hard, used: { [name]: "2" } } },
+    ];
+    return [after("n1")["web"], after("n2")["db"]];
+  };
+  t.same(under("cpu", "3"), ["moves 25", "moves 46"]);
+  t.same(under("cpu", "2"), ["moves 147 quota", "moves 46"]);
+  t.same(under("count/pods", "2"), ["waits quota", "moves 46"], "a terminating pod keeps counting as an object");
+  t.same(under("cpu", "1"), ["waits quota", "waits quota"]);
+  t.same(under("memory", "9Gi"), ["waits quota", "waits quota"], "the pods are older than the duty to state it");
+});
+
+t.test("surviving replicas that may not be enough", async (t) => {
+  const { add, after, state } = clusterOf();
+  add("StatefulSet", "spread", "n1 n2 n3");
+  add("StatefulSet", "lopsided", "n1 n1 n2");
+  add("StatefulSet", "led", "n1 n2 n3");
+  state.services.push({ metadata: { namespace: "a", name: "rw" }, spec: { selector: { app: "led", index: "0" } } });
+  t.same(after("n1"), { spread: "serves 5", lopsided: "unknown majority", led: "unknown primary" });
+  t.same(after("n2"), { spread: "serves 5", lopsided: "serves 5", led: "serves 5" });
+  state.owners[0] = { metadata: { uid: "spread", ownerReferences: [{ kind: "Database", controller: true }] } };
+  t.equal(after("n2")["spread"], "unknown operator");
+});
+
+t.test("what a StatefulSet does with a lost pod", async (t) => {
+  const { add, after, state } = clusterOf();
+  add("StatefulSet", "changed", "n1");
+  add("StatefulSet", "ordered", "n2 n1");
+  add("StatefulSet", "parallel", "n2 n1", {}, { podManagementPolicy: "Parallel" });
+  add("StatefulSet", "cache", "n1", { volumes: [{ name: "data", emptyDir: {} }] });
+  Object.assign(state.owners[0]!, { status: { updateRevision: "new" } });
+  for (const pod of state.pods as Pod[]) if (pod.spec?.nodeName === "n2") Object.assign(pod, { status: {} });
+  t.same(after("n1"), {
+    changed: "unknown newTemplate",
+    ordered: "waits ordered",
+    parallel: "moves 46",
+    cache: "moves 46 emptyDir",
+  });
+});
+
+t.test("storage that depends on the cluster", async (t) => {
+  const { add, claim, after, lossOf, run, state } = clusterOf();
+  add("ReplicaSet", "onNode", "n2 n3", claim("export", { nfs: { server: "192.0.2.1" } }, ["ReadWriteMany"]));
+  add("ReplicaSet", "outside", "n2", claim("filer", { nfs: { server: "192.0.2.99" } }));
+  add("StatefulSet", "nfs", "n1");
+  state.services.push({ metadata: { namespace: "a", name: "nfs" }, spec: { selector: { app: "nfs" } } });
+  const volumeAttributes = { server: "nfs.a.svc.cluster.local" };
+  add("ReplicaSet", "onPod", "n2", claim("share", { csi: { driver: "d", volumeAttributes } }));
+  add("StatefulSet", "rare", "n1", claim("rare", { csi: { driver: "other" } }));
+  t.same(after("n1"), {
+    onNode: "waits fileServer",
+    nfs: "moves 46",
+    onPod: "unknown fileServer",
+    rare: "unplaceable noDriver",
+  });
+  t.same(lossOf("n1").claims, [{ namespace: "a", name: "export", size: "5Gi" }]);
+  t.same([run().drivers, run("b").drivers], [["d", "other"], []]);
 });

@@ -122,6 +122,7 @@ export { CronError, parseCronSchedule } from "./cron/cron-schedule.ts";
 export type { CronFields, CronSchedule } from "./cron/cron-schedule.ts";
 
 // Quotas.
+export { charge, type Charged } from "./quota/quota-charge.ts";
 export { hasDeadline, isInScopes } from "./quota/quota-scopes.ts";
 export { isQuotaOf, quotaUsage, unstatedAmounts } from "./quota/quota-usage.ts";
 export type { Counted } from "./quota/quota-usage.ts";

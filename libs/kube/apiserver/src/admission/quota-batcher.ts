@@ -1,10 +1,9 @@
 // Charges a namespace's quotas in batches. Requests that arrive while a batch is being charged form the next batch,
 // which needs one write per quota regardless of its size.
-import { type ResourceInfo, trackUpdate } from "@triarch/api";
+import { charge, type Charged, type ResourceInfo, trackUpdate } from "@triarch/api";
 import { childOf, deepCopy, type JsonObject, type ResourceQuota, typed } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import { type Change, type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
-import { charge, type Charged } from "./quota-charge.ts";
 
 export interface QuotaRequest {
   readonly charged: Charged;

@@ -1,12 +1,11 @@
 // ResourceQuota: charges an object to the quota's status before the object is stored, so that concurrent creates cannot
 // exceed the limit. The quota controller releases the usage of deleted objects and of writes that failed after being
 // charged.
-import { type Counted, findResource, hasDeadline } from "@triarch/api";
+import { charge, type Counted, findResource, hasDeadline } from "@triarch/api";
 import { type JsonObject, typed } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
 import type { ResourceStore } from "@triarch/api-storage";
 import { type AdmissionPlugin, forbiddenError, type WriteAdmission } from "./admission.ts";
-import { charge } from "./quota-charge.ts";
 import { configuredObjects } from "./configured.ts";
 import { QuotaBatcher } from "./quota-batcher.ts";
 

@@ -102,6 +102,7 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     namespaces: await list(resourceRefs.namespaces),
     services: await list(resourceRefs.services),
     budgets: await list(resourceRefs.podDisruptionBudgets),
+    quotas: await list(resourceRefs.resourceQuotas),
     claims: await list(resourceRefs.persistentVolumeClaims),
     volumes: await list(resourceRefs.persistentVolumes),
     storageClasses: await list(resourceRefs.storageClasses),

@@ -17,6 +17,8 @@ export interface ForecastRow {
 
 export interface ForecastMatrix {
   readonly summary: string;
+  /** A sentence, or empty. */
+  readonly assumption: string;
   readonly losses: readonly { readonly title: string; readonly claims: readonly string[] }[];
   readonly workloads: Page<ForecastRow>;
 }

@@ -1,6 +1,7 @@
 // The forecast as a table of workloads against machines.
 import type { ForecastCell, ForecastMatrix, Selection } from "@triarch/console-model";
 import {
+  driversText,
   idText,
   isLasting,
   lossTitle,
@@ -26,7 +27,12 @@ export function forecastMatrixOf(forecast: Forecast, selection: Selection): Fore
     claims:
       loss.kind === "machine" ? loss.claims.map(({ namespace, name, size }) => `${namespace}/${name} (${size})`) : [],
   }));
-  return { summary: summaryLine(forecast), losses, workloads: { ...page, rows } };
+  return {
+    summary: summaryLine(forecast),
+    assumption: driversText(forecast) ?? "",
+    losses,
+    workloads: { ...page, rows },
+  };
 }
 
 function cellOf(workload: WorkloadForecast): ForecastCell {

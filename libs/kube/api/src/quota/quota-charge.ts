@@ -1,5 +1,4 @@
 // Computes a quota's usage after an object is charged to it, or the reason to reject the object.
-import { type Amounts, type Counted, isInScopes, isQuotaOf, quotaUsage, unstatedAmounts } from "@triarch/api";
 import {
   addQuantities,
   type JsonObject,
@@ -11,6 +10,9 @@ import {
   typed,
   zeroQuantity,
 } from "@triarch/apimachinery";
+import type { Amounts } from "../defaults/pod-resources.ts";
+import { isInScopes } from "./quota-scopes.ts";
+import { type Counted, isQuotaOf, quotaUsage, unstatedAmounts } from "./quota-usage.ts";
 
 export interface Charged {
   readonly counted: Counted;
