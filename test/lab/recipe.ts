@@ -40,6 +40,12 @@ export class Recipe {
     return this.#lab.addHost(name, address, { prepare: (disk) => disk.share(this.folder, workingDirectory) });
   }
 
+  /** Three servers. */
+  async startCluster(): Promise<LabHost[]> {
+    const first = await this.addServer(1);
+    return [first, await this.addServer(2, first), await this.addServer(3, first)];
+  }
+
   /** Founds a cluster with node failover, or joins that of `member`. */
   async addServer(number: number, member?: LabHost): Promise<LabHost> {
     const host = await this.addMachine(`s${number}`, `192.0.2.1${number}`);

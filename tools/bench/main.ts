@@ -13,6 +13,7 @@
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
 //   machine-loss  the times of that drill on three installed servers with Docker
+//   postgresql, replicated-storage  the outage of those guides' applications after the loss of a machine, in the lab
 //   forecast      that command with 10 and 100 hollow nodes (--only NODES) and 30 pods on each
 //   virtual-ip    server-loss of the virtual IP's holder among three installed servers, seen through that address
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
@@ -45,6 +46,7 @@ import { benchNode } from "./node/bench-node.ts";
 import type { Outcome } from "./outcome.ts";
 import { buildPeers, putPeersOnPath } from "./peer-programs.ts";
 import { benchPeers } from "./peers/bench-peers.ts";
+import { benchPostgresql, benchReplicatedStorage } from "./recipes.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { parts, type Part } from "./publish/published-set.ts";
 import { runAndSave } from "./publish/record.ts";
@@ -96,6 +98,8 @@ const savable: Readonly<Record<string, () => Promise<Outcome>>> = {
   memory: () => benchMemory(options),
   node: () => benchNode(options),
   peers: () => benchPeers(options),
+  postgresql: () => benchPostgresql(options),
+  "replicated-storage": () => benchReplicatedStorage(options),
   restore: () => benchRestore(options),
   scheduler: () => benchScheduler(options),
   "virtual-ip": () => benchVirtualIp(options),

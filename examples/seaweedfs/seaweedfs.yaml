@@ -1,0 +1,87 @@
+# SeaweedFS on the local disks of three nodes, with two copies of every chunk. See docs/guides/replicated-storage.md.
+apiVersion: v1
+kind: Service
+metadata: {name: weed}
+spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: weed}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: filer}
+spec:
+  selector: {app: weed}
+  ports: [{name: http, port: 8888}, {name: grpc, port: 18888}]
+---
+# Neither SeaweedFS nor its etcd authenticates clients here, so only the driver may reach them.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: weed}
+spec:
+  podSelector: {matchLabels: {app: weed}}
+  ingress:
+    - from:
+        - podSelector:
+            matchExpressions:
+              - {key: app, operator: In, values: [weed, seaweedfs-mount, seaweedfs-node, seaweedfs-controller]}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: weed}
+spec: {maxUnavailable: 1, selector: {matchLabels: {app: weed}}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: weed}
+spec:
+  replicas: 3
+  serviceName: weed
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: weed}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 100Gi}}}
+  template:
+    metadata: {labels: {app: weed}}
+    spec:
+      # `weed` would read a Service's WEED_* variables as its settings.
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: weed}}}
+      containers:
+        # The filers' default stores replicate asynchronously, so a lost machine would take synced writes with it.
+        - name: etcd
+          image: quay.io/coreos/etcd:v3.6.5
+          command:
+            - etcd
+            - --name=$(POD)
+            - --data-dir=/data
+            - --auto-compaction-retention=5m
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - --initial-advertise-peer-urls=http://$(POD).weed:2380
+            - --initial-cluster=weed-0=http://weed-0.weed:2380,weed-1=http://weed-1.weed:2380,weed-2=http://weed-2.weed:2380
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          volumeMounts: [{name: data, subPath: etcd, mountPath: /data}]
+        - name: weed
+          image: chrislusf/seaweedfs:4.18
+          command:
+            - weed
+            - -logtostderr
+            - server
+            - -dir=/data
+            - -ip=$(POD).weed
+            - -ip.bind=0.0.0.0
+            - -master.peers=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
+            - -master.electionTimeout=2s
+            - -master.defaultReplication=001
+            - -master.volumeSizeLimitMB=1000
+            - -master.telemetry=false
+            - -volume.max=100
+            - -filer
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: WEED_LEVELDB2_ENABLED, value: "false"}
+            - {name: WEED_ETCD_ENABLED, value: "true"}
+            - {name: WEED_ETCD_SERVERS, value: "127.0.0.1:2379"}
+          readinessProbe: {httpGet: {port: 8888, path: /healthz}, periodSeconds: 3, timeoutSeconds: 3}
+          volumeMounts: [{name: data, subPath: weed, mountPath: /data}]
