@@ -1,4 +1,4 @@
-// Package operator starts one Job for each Backup. It has a bug on purpose: see docs/guides/testing-operators.md.
+// Package operator starts one Job for each Backup. It has a bug on purpose: see README.md.
 package operator
 
 import (

@@ -3,7 +3,7 @@ import type { DrillReport } from "@triarch/drill";
 import { drillMeasures } from "../../tools/bench/drill-measures.ts";
 import type { Measure } from "../../tools/bench/outcome.ts";
 import { renderPage } from "../../tools/bench/publish/page.ts";
-import { parts, type Part } from "../../tools/bench/publish/published-set.ts";
+import { parts, publishedSet, type Part } from "../../tools/bench/publish/published-set.ts";
 import { readmeProblems, renderReadme } from "../../tools/bench/publish/readme.ts";
 import { resultProblems, type Results } from "../../tools/bench/publish/results.ts";
 import { headlines, rowTables } from "../../tools/bench/publish/rows.ts";
@@ -15,7 +15,8 @@ const emptyPage = ["conditions", "drills", ...Object.keys(rowTables)]
   .map((name) => `About ${name}.\n\n<!--begin:${name}-->\n<!--end-->\n`)
   .join("\n");
 const readme = `Services avoid it after 9 s. Deployments are whole
-after 9 s, fenced and moved after 9 s, writes resume after 9 s. Backups are continuous, 9 s behind.`;
+after 9 s, fenced and moved after 9 s, writes resume after 9 s. Backups are continuous, 9 s behind.
+It accepts writes again after 9 s.`;
 
 /** A run in which every row of the part has these values. */
 function runOf(part: Part, values: Omit<Measure, "name">, fields: Partial<SavedRun> = {}): SavedRun {
@@ -84,6 +85,14 @@ t.test("a release needs results of its minor version", async (t) => {
     t.equal(resultProblems(resultsWith({}, "1.2.0-dev"), version).length, parts.length, version);
   const mixed = resultsWith({ idle: [exampleRun({ version: "1.2.0" })] }, "1.3.0-dev");
   t.same(resultProblems(mixed, "1.3.0-dev"), ["a run is of 1.2.0, not of 1.3; run: npm run bench -- published idle"]);
+});
+
+t.test("a new part stands beside the figures of the last release, until the next", async (t) => {
+  const added = parts.filter((part) => "since" in publishedSet[part]);
+  const results: Results = (part) => resultsWith({}, added.includes(part) ? "0.5.0-dev" : "0.4.0")(part);
+  t.same(resultProblems(results, "0.5.0-dev"), []);
+  t.equal(resultProblems(results, "0.5.0").length, parts.length - added.length);
+  t.match(renderPage(emptyPage, results), /published drills` on 0\.4\.0[^]*published forecast` on 0\.5\.0-dev/);
 });
 
 t.test("missing runs and other peers are rejected", async (t) => {

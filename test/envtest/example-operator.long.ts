@@ -7,7 +7,7 @@ import { buildTests, checkPassed, envtestAssets, needsGo, runTests, scratchFolde
 
 const timeout = 5_000_000;
 const example = join(top, "examples/operator");
-const guide = await readFile(join(top, "docs/guides/testing-operators.md"), "utf8");
+const guide = await readFile(join(top, "examples/operator/README.md"), "utf8");
 
 function blockOf(language: string): readonly string[] {
   return new RegExp(`^\`\`\`${language}\n(.*?)\n\`\`\``, "ms").exec(guide)?.[1]?.split("\n") ?? [];

@@ -24,7 +24,7 @@ export function renderPage(page: string, results: Results): string {
 }
 
 function conditions(runs: readonly SavedRun[]): string {
-  const versions = distinct(runs.map(({ version }) => version));
+  const versions = versionsOf(runs);
   const machines = distinct(runs.map(({ cpu }) => `${cpu.count} cores (${cpu.model})`));
   const busiest = Math.max(...runs.map(({ busyPercent }) => busyPercent));
   return `The figures are of triarch ${versions}, on ${machines} that were at most ${busiest} % busy before each run.`;
@@ -59,7 +59,9 @@ function rowTable({ heading, rows }: RowTable, results: Results): string {
 function caption(used: readonly Part[], results: Results): string {
   const runs = used.flatMap(results);
   const peers = runs.flatMap((run) => run.peers);
-  const command = `From \`npm run bench -- published ${used.join(" ")}\``;
+  const versions = versionsOf(runs);
+  const ofVersion = versions === versionsOf(parts.flatMap(results)) ? "" : ` on ${versions}`;
+  const command = `From \`npm run bench -- published ${used.join(" ")}\`${ofVersion}`;
   const source = peers.length === 0 ? `${command}.` : `${command}, with ${distinct(peers)}.`;
   const verdicts = runs.flatMap(({ measures }) => measures.filter(({ name }) => name.endsWith(": passed")));
   const drills = verdicts.flatMap(({ ours }) => ours);
@@ -77,6 +79,10 @@ function formatValue(value: number, kind: Row["kind"]): string {
 
 function ratioAndRange({ median, lowest, highest }: Spread): string {
   return `${median.toFixed(2)} (${lowest.toFixed(2)}–${highest.toFixed(2)})`;
+}
+
+function versionsOf(runs: readonly SavedRun[]): string {
+  return distinct(runs.map(({ version }) => version));
 }
 
 function distinct(texts: readonly string[]): string {

@@ -5,12 +5,17 @@ import type { Invocation } from "./saved-runs.ts";
 export interface PublishedPart extends Invocation {
   /** It takes too long to be repeated, so the page gives the peer's values without a ratio. */
   readonly runsOnce?: true;
+  /** The minor release that added it. Its first runs do not outdate the figures of the release before. */
+  readonly since?: string;
 }
 
 export const publishedSet = {
   drills: { name: "drills", rounds: "5" },
   "virtual-ip": { name: "virtual-ip", rounds: "5" },
   "machine-loss": { name: "machine-loss", rounds: "5" },
+  postgresql: { name: "postgresql", rounds: "5", since: "0.5" },
+  "replicated-storage": { name: "replicated-storage", rounds: "5", since: "0.5" },
+  forecast: { name: "forecast", rounds: "3", since: "0.5" },
   "large-cluster": { name: "large-cluster", rounds: "3" },
   "member-start": { name: "member-start", only: "100000", rounds: "3" },
   "member-start-large": { name: "member-start", only: "1000000", rounds: "3", runsOnce: true },

@@ -8,6 +8,7 @@ const figures: readonly { readonly words: string; readonly row: Row }[] = [
   { words: "Services avoid it after", row: headlines.service },
   { words: "Deployments are whole after", row: headlines.deployment },
   { words: "fenced and moved after", row: headlines.statefulSet },
+  { words: "accepts writes again after", row: headlines.postgresql },
   { words: "writes resume after", row: headlines.virtualIp },
   { words: "are continuous,", row: headlines.backupLag },
 ];

@@ -11,7 +11,8 @@ export const savedResults: Results = (part) => readRuns(fileOf(publishedSet[part
 export function resultProblems(results: Results, packageVersion: string): string[] {
   const release = releaseToPublish(results, packageVersion);
   return parts.flatMap((part) => {
-    const problem = problemOf(publishedSet[part], results(part), release);
+    const wanted = isNewIn(part, packageVersion) ? minorRelease(packageVersion) : release;
+    const problem = problemOf(publishedSet[part], results(part), wanted);
     return problem === undefined ? [] : [`${problem}; run: npm run bench -- published ${part}`];
   });
 }
@@ -35,8 +36,16 @@ function releaseToPublish(results: Results, packageVersion: string): string {
   if (!packageVersion.includes("-")) return minorRelease(packageVersion);
   const order = new Intl.Collator("en", { numeric: true }).compare;
   const own = minorRelease(packageVersion);
-  const measured = parts.flatMap(results).map(({ version }) => minorRelease(version));
+  const measured = parts
+    .filter((part) => !isNewIn(part, packageVersion))
+    .flatMap(results)
+    .map(({ version }) => minorRelease(version));
   return measured.toSorted(order).findLast((release) => order(release, own) <= 0) ?? own;
+}
+
+function isNewIn(part: Part, packageVersion: string): boolean {
+  const { since }: PublishedPart = publishedSet[part];
+  return since === minorRelease(packageVersion);
 }
 
 function minorRelease(version: string): string {

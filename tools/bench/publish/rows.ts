@@ -32,6 +32,7 @@ export const headlines = {
     "machine-loss",
     "machine-loss: time until the StatefulSet has moved",
   ),
+  postgresql: seconds("PostgreSQL with synchronous replicas", "postgresql", "synchronous, ms"),
   backupLag: seconds("lag, s", "backup", "lag under load, ms"),
 };
 
@@ -50,6 +51,17 @@ export const rowTables: Readonly<Record<string, RowTable>> = {
     seconds("controllers act", "virtual-ip", `server-loss: ${controllersAct}`),
   ),
   "machine-loss": tableOf("seconds until", headlines.service, headlines.deployment, headlines.statefulSet),
+  recipes: tableOf(
+    "seconds without writes",
+    headlines.postgresql,
+    seconds("PostgreSQL with asynchronous replicas, fenced in place", "postgresql", "fenced in place, ms"),
+    seconds("one pod on SeaweedFS", "replicated-storage", "one pod on SeaweedFS, ms"),
+  ),
+  forecast: tableOf(
+    "seconds for",
+    seconds("10 nodes and 300 pods", "forecast", "10 nodes and 300 pods, ms"),
+    seconds("100 nodes and 3,000 pods", "forecast", "100 nodes and 3000 pods, ms"),
+  ),
   "large-cluster": tableOf(
     "seconds until",
     seconds("controllers act after `server-loss`", "large-cluster", `server-loss: ${controllersAct}`),
