@@ -7,7 +7,6 @@ const archive = constantsOf("libs/ops/archive/src/controller/backup-store.ts");
 const backupDirectory = constantsOf("libs/ops/archive/src/storage/backup-directory.ts");
 const manifestDirectory = constantsOf("libs/kube/apiserver/src/manifests/manifest-directory.ts");
 const manifest = constantsOf("libs/kube/apiserver/src/manifests/parse-manifest.ts");
-const plan = constantsOf("libs/ops/drill/src/plan-file.ts");
 const drill = constantsOf("libs/ops/objects/src/drill-object.ts");
 const fencing = constantsOf("libs/control/failover/src/timing.ts");
 const mobility = constantsOf("libs/control/failover/src/pod-mobility.ts");
@@ -19,10 +18,7 @@ export const guides: Statements = {
     states`snapshot every ${schedule.number("intervalMsDefault") / (3_600 * secondMs)} hours, the last ${schedule.number("keepCountDefault")} of them`,
   ],
   "guides/console.md": [states`works once, within ${sessions.number("linkLifetimeMs")}`],
-  "guides/drills.md": [
-    states`keeps the last ${drill.number("drillHistoryMax")} runs`,
-    states`holds a fault for at most ${plan.number("faultMsMax")}`,
-  ],
+  "guides/drills.md": [states`keeps the last ${drill.number("drillHistoryMax")} runs`],
   "guides/manifests.md": [
     states`${manifestDirectory.number("filesMax")} files, each of ${manifestDirectory.number("fileBytesMax")}`,
     states`${manifest.number("objectsPerFileMax")} objects, in folders ${manifestDirectory.number("depthMax")} deep`,

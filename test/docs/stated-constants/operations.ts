@@ -11,6 +11,7 @@ const faults = constantsOf("libs/ops/supervisor/src/faults/leased-faults.ts");
 const serverLoss = constantsOf("libs/ops/drill/src/server-loss.ts");
 const clockSkew = constantsOf("libs/ops/drill/src/clock-skew.ts");
 const workerReplace = constantsOf("libs/ops/drill/src/worker-replace.ts");
+const plan = constantsOf("libs/ops/drill/src/plan-file.ts");
 const overload = constantsOf("libs/ops/drill/src/overload/overload.ts");
 const overloadChecks = constantsOf("libs/ops/drill/src/overload/checks.ts");
 
@@ -24,6 +25,7 @@ export const operations: Statements = {
   ],
   "reference/drills.md": [
     states`cut off for ${serverLoss.number("serverLossMsMin")}, or --hold up to ${faults.number("serverLossMsMax")}`,
+    states`holds a fault for at most ${plan.number("faultMsMax")}`,
     states`a clock ${clockSkew.number("skewMs")} ahead`,
     states`replaceAfter over ${workerReplace.number("replaceAfterMsMax")}`,
     states`sends ${overloadChecks.number("overloadFactor")} times that for ${overload.number("overloadMs")}`,
