@@ -158,3 +158,11 @@ t.test("a gRPC probe fails on a compressed, oversized or incomplete response", a
   body = Buffer.concat([Buffer.from([0, 0, 0, 8, 5, 8, 1, 0x12, 0x80, 0x10]), Buffer.alloc(2_048)]);
   t.match(await runProbe(systemPlatform, { grpc: { port }, timeoutSeconds: 60 }, target(), signal), { ok: true });
 });
+
+t.test("a probe that names another container's port says nothing about this one", async (t) => {
+  for (const probe of [{ httpGet: { port: "healthz" } }, { tcpSocket: { port: "healthz" } }])
+    t.match(await runProbe(systemPlatform, probe, target(), signal), { ok: false, inconclusive: true });
+  const { time, outcome } = probed({ livenessProbe: {} }, () => ({ ...failure, inconclusive: true }));
+  await time.pass(100_000);
+  t.equal(outcome().failed, undefined);
+});

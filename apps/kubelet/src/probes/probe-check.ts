@@ -16,7 +16,7 @@ export interface ProbeTarget {
   readonly runtime: Pick<ContainerRuntime, "exec" | "simulated">;
 }
 
-/** `failure` is the text of the event. `inconclusive`: the runtime failed, which says nothing about the container. */
+/** `failure` is the text of the event. `inconclusive`: the probe could not be run, which says nothing about the container. */
 export type CheckResult =
   | { readonly ok: true; readonly warning?: string }
   | { readonly ok: false; readonly failure: string; readonly inconclusive?: boolean };
@@ -115,6 +115,8 @@ async function attempt(
     const warning = await check(limit.signal);
     return warning === undefined ? { ok: true } : { ok: true, warning };
   } catch (error) {
+    // Published manifests name the port of another container, and rely on Kubernetes ignoring such a probe.
+    if (error instanceof ConfigError) return { ok: false, failure: error.message, inconclusive: true };
     return { ok: false, failure: limit.signal.aborted ? `timed out after ${timeoutMs / 1000} s` : messageOf(error) };
   } finally {
     timer.cancel();
@@ -176,10 +178,10 @@ function authorityOf(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** A number, or the name of one of the container's ports. @throws Error when the container has no such port */
+/** A number, or the name of one of the container's ports. @throws ConfigError when the container has no such port */
 function portNumber(port: number | string, container: Container): number {
   if (typeof port === "number") return port;
   const named = container.ports?.find(({ name }) => name === port)?.containerPort ?? Number(port);
   if (Number.isInteger(named)) return named;
-  throw new Error(`container ${container.name} has no port named "${port}"`);
+  throw new ConfigError(`container ${container.name} has no port named "${port}"`);
 }
