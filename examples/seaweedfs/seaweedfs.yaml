@@ -42,7 +42,7 @@ spec:
   template:
     metadata: {labels: {app: weed}}
     spec:
-      # `weed` would read a Service's WEED_* variables as its settings.
+      # `weed` reads its flags from the environment too, where the variables of Services can collide with them.
       enableServiceLinks: false
       affinity:
         podAntiAffinity:
@@ -62,26 +62,38 @@ spec:
             - --initial-cluster=weed-0=http://weed-0.weed:2380,weed-1=http://weed-1.weed:2380,weed-2=http://weed-2.weed:2380
           env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
           volumeMounts: [{name: data, subPath: etcd, mountPath: /data}]
-        - name: weed
+        - name: master
           image: chrislusf/seaweedfs:4.18
-          command:
-            - weed
-            - -logtostderr
-            - server
+          command: [weed, -logtostderr, master, -ip=$(POD).weed, -ip.bind=0.0.0.0]
+          args:
+            - -peers=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
+            - -mdir=/data
+            - -raftHashicorp
+            - -resumeState
+            - -heartbeatInterval=1s
+            - -electionTimeout=2s
+            - -defaultReplication=001
+            - -volumeSizeLimitMB=1000
+            - -telemetry=false
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          volumeMounts: [{name: data, subPath: master, mountPath: /data}]
+        - name: volume
+          image: chrislusf/seaweedfs:4.18
+          command: [weed, -logtostderr, volume, -ip=$(POD).weed, -ip.bind=0.0.0.0]
+          args:
+            - -master=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
             - -dir=/data
-            - -ip=$(POD).weed
-            - -ip.bind=0.0.0.0
-            - -master.peers=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
-            - -master.electionTimeout=2s
-            - -master.defaultReplication=001
-            - -master.volumeSizeLimitMB=1000
-            - -master.telemetry=false
-            - -volume.max=100
-            - -filer
+            - -max=100
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          volumeMounts: [{name: data, subPath: volume, mountPath: /data}]
+        - name: filer
+          image: chrislusf/seaweedfs:4.18
+          command: [weed, -logtostderr, filer, -ip=$(POD).weed, -ip.bind=0.0.0.0]
+          args:
+            - -master=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: WEED_LEVELDB2_ENABLED, value: "false"}
             - {name: WEED_ETCD_ENABLED, value: "true"}
             - {name: WEED_ETCD_SERVERS, value: "127.0.0.1:2379"}
           readinessProbe: {httpGet: {port: 8888, path: /healthz}, periodSeconds: 3, timeoutSeconds: 3}
-          volumeMounts: [{name: data, subPath: weed, mountPath: /data}]

@@ -118,7 +118,7 @@ export class Journal {
         "exec",
         "weed-0",
         "-c",
-        "weed",
+        "master",
         "--",
         "wget",
         "-T3",
