@@ -51,7 +51,7 @@ spec:
       containers:
         # The filers' default stores replicate asynchronously, so a lost machine would take synced writes with it.
         - name: etcd
-          image: quay.io/coreos/etcd:v3.6.5
+          image: quay.io/coreos/etcd:v3.4.16
           command:
             - etcd
             - --name=$(POD)

@@ -52,6 +52,7 @@ export function nodeRules(
     );
   }
   if (flags.nodeRoutes && !flags.host) {
+    filter.push("-A TRIARCH-FORWARD -j TRIARCH-LOST");
     // Docker sets the policy of FORWARD to DROP.
     filter.push(`-A TRIARCH-FORWARD -s ${cluster} -j ACCEPT`, `-A TRIARCH-FORWARD -d ${cluster} -j ACCEPT`);
     if (own !== undefined) {
@@ -69,6 +70,9 @@ export function nodeRules(
   }
   return {
     nat: { chains: ["TRIARCH-DNS", "TRIARCH-POSTROUTING"], rules: nat },
-    filter: { chains: ["TRIARCH-POLICY", "TRIARCH-FORWARD", "TRIARCH-INPUT", "TRIARCH-TUNNEL"], rules: filter },
+    filter: {
+      chains: ["TRIARCH-POLICY", "TRIARCH-FORWARD", "TRIARCH-INPUT", "TRIARCH-TUNNEL", "TRIARCH-LOST"],
+      rules: filter,
+    },
   };
 }

@@ -1,11 +1,12 @@
-// Resets the TCP connections to the pods of a lost node.
-import { familyOf } from "@triarch/service-rules";
+// Resets the TCP connections to the pods of a lost node, and later rejects new ones.
+import { containsAddress, familyOf } from "@triarch/service-rules";
 import { nodeIps, serviceKeyOf } from "../cluster-state.ts";
 import { takeConnectionsTo } from "../conntrack.ts";
 import type { ProxyContext } from "../context.ts";
 import { isPlainIp } from "../flags.ts";
 import { SyncLoop } from "../sync-loop.ts";
 import { resetTcp } from "../tcp-reset.ts";
+import { lostRangesOf, rejectionRules } from "./lost-ranges.ts";
 import { withoutLostNodes } from "./usable-endpoints.ts";
 
 /** New connections avoid a node at once. Open ones survive a short interruption, and a round trip of up to this time. */
@@ -31,6 +32,7 @@ export function connectionResetLoop(context: ProxyContext): SyncLoop {
   const losses = new Map<string, Loss>();
   const checking = new Set<Loss>();
   const families = flags.clusterCidr.map(familyOf);
+  let rejected: readonly string[] = [];
 
   const noteAddresses = (node: string, { pending, done }: Loss): void => {
     for (const slice of informers.slices.lister.byIndex("node", node)) {
@@ -57,9 +59,22 @@ export function connectionResetLoop(context: ProxyContext): SyncLoop {
   };
   const startChecks = (): void => {
     const due = [...losses]
-      .filter(([, loss]) => loss.pending.size > 0 && !checking.has(loss))
+      .filter(([, loss]) => !checking.has(loss))
       .sort(([, left], [, right]) => left.checkedAtMs - right.checkedAtMs);
     for (const [node, loss] of due.slice(0, checksInFlightMax - checking.size)) void check(node, loss);
+  };
+
+  const isSilent = (loss: Loss): boolean =>
+    loss.isSilent && component.clock.monotonicMs() - loss.heardAtMs >= patienceMs;
+  const rejectLostRanges = async (): Promise<void> => {
+    const ranges = [...losses].flatMap(([node, loss]) =>
+      isSilent(loss) ? lostRangesOf(informers.nodes.lister.get(node), flags) : [],
+    );
+    if (ranges.join() === rejected.join()) return;
+    rejected = ranges;
+    await Promise.all(
+      families.map((family) => context.applySection(family, "lost ranges", rejectionRules(family, ranges))),
+    );
   };
 
   const loop = new SyncLoop(
@@ -67,21 +82,27 @@ export function connectionResetLoop(context: ProxyContext): SyncLoop {
     periodMs,
     async () => {
       startChecks();
+      await rejectLostRanges();
       for (const [node, loss] of losses) {
         noteAddresses(node, loss);
-        if (!loss.isSilent || component.clock.monotonicMs() - loss.heardAtMs < patienceMs) continue;
+        if (!isSilent(loss)) continue;
         for (const [ip, services] of loss.pending) {
-          if (!losses.has(node) || services.values().some((key) => isServed(ip, key))) continue;
+          const isRejected = rejected.some((range) => containsAddress(range, ip));
+          if (!losses.has(node) || (!isRejected && services.values().some((key) => isServed(ip, key)))) continue;
           await resetConnections(context, ip, { isHost: nodeIps(informers.nodes.lister.get(node)).includes(ip) });
           loss.pending.delete(ip);
           loss.done.add(ip);
         }
       }
     },
-    { fixedPeriod: true, hasWork: () => losses.size > 0 },
+    { fixedPeriod: true, hasWork: () => losses.size > 0 || rejected.length > 0 },
   );
   reachability.onChange((node) => {
-    if (!reachability.lostNodes.has(node)) return void losses.delete(node);
+    if (!reachability.lostNodes.has(node)) {
+      losses.delete(node);
+      loop.request();
+      return;
+    }
     const loss = {
       heardAtMs: component.clock.monotonicMs(),
       checkedAtMs: 0,

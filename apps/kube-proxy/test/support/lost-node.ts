@@ -1,10 +1,10 @@
-// A node of lab-cluster.ts loses its link while the API server is down. Started by lost-node.test.ts.
+// A node of lab-cluster.ts loses its link, mostly while the API server is down. Started by lost-node.test.ts.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import type { EndpointSlice } from "@triarch/apimachinery";
+import type { EndpointSlice, Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { runCommand } from "@triarch/machine";
 import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
@@ -41,6 +41,32 @@ const rulesOf = async (service: string) =>
   (await shell("n1", "iptables-save -t nat")).split("\n").filter((rule) => rule.includes(`default/${service}:p8080 ->`))
     .length;
 const headless = async () => (await a.dns("headless.default.svc.cluster.local")()).split(",").sort().join();
+
+await t.test("once the cluster has lost a node too, all connections to its pods fail at once", slow, async (t) => {
+  const setReady = async (status: string) => {
+    const node = await client.get<Node>(resourceRefs.nodes, { name: "n3" });
+    await client.update(
+      resourceRefs.nodes,
+      {
+        ...node,
+        status: { ...node.status, conditions: [{ type: "Ready", status }] },
+      },
+      { subresource: "status" },
+    );
+  };
+  await setReady("Unknown");
+  await eventually(a.hold("10.96.0.81"), "c from");
+  await delay(1_000);
+  t.match(await a.tcp(onN3)(), "c from", "the condition alone changes nothing");
+  await runCommand("ip", ["link", "set", "dev", "vn3", "nomaster"]);
+  t.equal(await eventually(a.held(), "ECONNRESET"), "ECONNRESET", "although it is its Service's last endpoint");
+  t.equal(await eventually(a.tcp(onN3), "EHOSTUNREACH"), "EHOSTUNREACH");
+  t.match(await shell("n1", "iptables -nvxL TRIARCH-LOST"), /^ +[1-9]\d* +\d+ REJECT/m);
+  await runCommand("ip", ["link", "set", "dev", "vn3", "master", "lan2"]);
+  t.match(await eventually(a.tcp(onN3), "c from"), "c from", "its return needs no word from the API");
+  await setReady("True");
+  await delay(1_000);
+});
 
 await t.test("a node without a kube-proxy keeps its endpoints", slow, async (t) => {
   await eventually(a.tcp("10.96.0.81"), "c from");
