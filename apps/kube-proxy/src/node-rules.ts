@@ -6,11 +6,12 @@ import type { ProxyFlags } from "./flags.ts";
 import { jumps } from "./jumps.ts";
 import { probeAddressOf, probesPaths } from "./pod-routing.ts";
 
-/** NetworkPolicy comes before anything that accepts a packet. Services come before the node's own rules. */
+/** NetworkPolicy and lost nodes come before anything that accepts a packet. Services come before the node's own rules. */
 export function allJumps(prefix: string): Jump[] {
   return [
     { table: "filter", chain: "FORWARD", rule: "-j TRIARCH-POLICY" },
     { table: "filter", chain: "INPUT", rule: "-j TRIARCH-POLICY" },
+    { table: "filter", chain: "FORWARD", rule: "-j TRIARCH-LOST" },
     ...jumps.map((jump) => ({ ...jump, rule: jump.rule.replace("KUBE-", prefix) })),
     { table: "filter", chain: "FORWARD", rule: "-j TRIARCH-FORWARD" },
     { table: "filter", chain: "INPUT", rule: "-j TRIARCH-INPUT" },
@@ -52,7 +53,6 @@ export function nodeRules(
     );
   }
   if (flags.nodeRoutes && !flags.host) {
-    filter.push("-A TRIARCH-FORWARD -j TRIARCH-LOST");
     // Docker sets the policy of FORWARD to DROP.
     filter.push(`-A TRIARCH-FORWARD -s ${cluster} -j ACCEPT`, `-A TRIARCH-FORWARD -d ${cluster} -j ACCEPT`);
     if (own !== undefined) {

@@ -1,7 +1,8 @@
-// Makes new connections to the pods of a lost node fail at once.
+// Rejects every TCP segment for the pods of a lost node.
 //
 // The members of a database or a storage system call each other by their pods' names, which keep resolving. Each attempt
-// would otherwise wait for its whole timeout, often 20 s, before the next member is tried.
+// would otherwise wait for its whole timeout, often 20 s, before the next member is tried. A server learns at its next
+// keepalive that such a client is gone, and gives up its session.
 import type { Node } from "@triarch/apimachinery";
 import type { IpFamily, Section } from "@triarch/iptables";
 import { familyOf } from "@triarch/service-rules";
@@ -18,14 +19,12 @@ export function lostRangesOf(node: Node | undefined, { clusterCidr, nodeRoutes }
 }
 
 /**
- * The error is "no route to host", since some programs take a refused connection for proof that a process has exited.
+ * They send resets, because the kernel limits ICMP errors to one a second.
  * The host's own probes are not forwarded, so they still find out when the node is back.
  */
 export function rejectionRules(family: IpFamily, ranges: readonly string[]): Section {
-  const error = family === "IPv4" ? "icmp-host-unreachable" : "icmp6-addr-unreachable";
-  const isSyn = "-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN";
   const rules = ranges
     .filter((range) => familyOf(range) === family)
-    .map((range) => `-A TRIARCH-LOST -d ${range} ${isSyn} -j REJECT --reject-with ${error}`);
+    .map((range) => `-A TRIARCH-LOST -d ${range} -p tcp -j REJECT --reject-with tcp-reset`);
   return { filter: { chains: [], rules } };
 }

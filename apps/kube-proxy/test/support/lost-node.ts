@@ -60,8 +60,12 @@ await t.test("once the cluster has lost a node too, all connections to its pods 
   t.match(await a.tcp(onN3)(), "c from", "the condition alone changes nothing");
   await runCommand("ip", ["link", "set", "dev", "vn3", "nomaster"]);
   t.equal(await eventually(a.held(), "ECONNRESET"), "ECONNRESET", "although it is its Service's last endpoint");
-  t.equal(await eventually(a.tcp(onN3), "EHOSTUNREACH"), "EHOSTUNREACH");
-  t.match(await shell("n1", "iptables -nvxL TRIARCH-LOST"), /^ +[1-9]\d* +\d+ REJECT/m);
+  t.equal(await eventually(a.tcp(onN3), "ECONNREFUSED"), "ECONNREFUSED");
+  t.match(
+    await shell("n1", "iptables -S FORWARD"),
+    /TRIARCH-LOST[^]*KUBE-FORWARD/,
+    "open connections meet the rule too",
+  );
   await runCommand("ip", ["link", "set", "dev", "vn3", "master", "lan2"]);
   t.match(await eventually(a.tcp(onN3), "c from"), "c from", "its return needs no word from the API");
   await setReady("True");
