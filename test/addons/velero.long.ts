@@ -9,13 +9,10 @@ import { mountsBelow, runCommand } from "@triarch/machine";
 import { credentialsText, seaweedClient, startSeaweed, withoutSeaweed } from "../recovery/seaweed.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { AddOnCluster, addOnTimeoutMs as timeout, eventually } from "./add-on-cluster.ts";
-import { addOnProgram, needsAddOns } from "./images.ts";
+import { addOnProgram } from "./images.ts";
+import { pluginImage, veleroImage, veleroImages, withoutVelero } from "./velero-images.ts";
 
-const skip =
-  needsAddOns("velero", "velero-restore-helper", "velero-plugin-for-aws", "velero-cp-plugin") ||
-  withoutSeaweed ||
-  (await needs(needsContainers(), needsKubectl()));
-const [veleroImage, pluginImage] = ["velero/velero:v1.18.3", "velero/velero-plugin-for-aws:v1.14.3"];
+const skip = withoutVelero || withoutSeaweed || (await needs(needsContainers(), needsKubectl()));
 const namespace = "shop";
 const bucket = "backups";
 
@@ -70,17 +67,8 @@ function velero({ cluster }: AddOnCluster, ...args: readonly string[]): Promise<
 
 async function install(site: AddOnCluster, endpoint: string): Promise<void> {
   const [passwd, credentials] = [site.cluster.file("passwd"), site.cluster.file("credentials")];
-  await writeFile(passwd, "root:x:0:0::/root:/bin/sh\ncnb:x:1002:1000::/tmp:/bin/sh\n");
   await writeFile(credentials, credentialsText);
-  await site.buildImage(veleroImage, {
-    programs: { "/velero": addOnProgram("velero"), "/velero-restore-helper": addOnProgram("velero-restore-helper") },
-    files: { "/etc/passwd": passwd },
-    instructions: ["ENV AWS_EC2_METADATA_DISABLED=true", "USER cnb"],
-  });
-  await site.buildImage(pluginImage, {
-    programs: { "/plugin": addOnProgram("velero-plugin-for-aws"), "/bin/cp-plugin": addOnProgram("velero-cp-plugin") },
-    instructions: ['ENTRYPOINT ["cp-plugin", "/plugin", "/target/velero-plugin-for-aws"]', "USER 65532:65532"],
-  });
+  for (const [tag, content] of Object.entries(await veleroImages(passwd))) await site.buildImage(tag, content);
   await velero(
     site,
     ...["install", "--image", veleroImage, "--plugins", pluginImage, "--provider", "aws", "--bucket", bucket],

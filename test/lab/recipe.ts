@@ -15,7 +15,8 @@ export class Recipe {
   readonly folder: string;
   readonly #lab: HostLab;
   readonly #images: (readonly [tag: string, content: ImageContent])[] = [];
-  readonly #blocks: string[];
+  readonly #blocks: readonly string[];
+  #position = -1;
 
   private constructor(lab: HostLab, guide: string) {
     this.#lab = lab;
@@ -70,7 +71,13 @@ export class Recipe {
 
   /** Runs the guide's next shell block. */
   follow(host: LabHost, variables: Readonly<Record<string, string>> = {}): Promise<string> {
-    const commands = this.#blocks.shift();
+    this.#position++;
+    return this.repeat(host, variables);
+  }
+
+  /** Runs the last block that was followed again. */
+  repeat(host: LabHost, variables: Readonly<Record<string, string>> = {}): Promise<string> {
+    const commands = this.#blocks[this.#position];
     if (commands === undefined) throw new Error("the guide has no further shell block");
     return host.run(`cd ${workingDirectory}\n${commands}`, { KUBECONFIG: `${dataDir}/kubeconfig`, ...variables });
   }

@@ -60,8 +60,11 @@ t.test("status prints a command for each claim, up to a limit", async (t) => {
     readVolumeProblems({ list: async () => ({ items }) } as unknown as KubeClient);
   const [directory, node] = ["directory", "node"].map((part) => volumeOf({}, { [missingLabel]: part }));
   t.match(await problemsOf([directory!, node!]), [
-    { message: /shop.data lacks its directory .a.pv on a .an earlier release/, remedy: /accept-empty shop.data`$/ },
-    { message: /node a, which does not exist/, remedy: /accept-empty shop.data --node NODE`$/ },
+    {
+      message: /shop.data lacks its directory .a.pv on a .an earlier release/,
+      remedy: /velero.md.*accept-empty shop.data`$/,
+    },
+    { message: /node a, which does not exist/, remedy: /velero.md.*accept-empty shop.data --node NODE`$/ },
   ]);
   t.match((await problemsOf(new Array<PersistentVolume>(51).fill(node!))).at(-1), { remedy: /kubectl get pv -l/ });
 });

@@ -11,6 +11,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { StatusProblem } from "./facts.ts";
 
 const volumesListedMax = 50;
+const restoreRemedy = "restore a backup of its files (docs/guides/velero.md)";
 
 export async function readVolumeProblems(client: Pick<KubeClient, "list">): Promise<readonly StatusProblem[]> {
   const { missingLabel } = volumeDirectory;
@@ -29,13 +30,13 @@ function volumeProblem(volume: PersistentVolume): StatusProblem {
     return {
       code: "volumeMissing",
       message: `claim ${claim} has its data on node ${node}, which does not exist`,
-      remedy: `bring the node back, or give up the data with \`${acceptEmptyCommand(volume, "node")}\``,
+      remedy: `bring the node back, ${restoreRemedy}, or give up the data with \`${acceptEmptyCommand(volume, "node")}\``,
     };
   }
   const doubt = directoryStateOf(volume) === undefined ? " (an earlier release created none until a pod used it)" : "";
   return {
     code: "volumeMissing",
     message: `claim ${claim} lacks its directory ${(spec?.local ?? spec?.hostPath)?.path} on ${node}${doubt}`,
-    remedy: `bring it back, or give up the data with \`${acceptEmptyCommand(volume, "directory")}\``,
+    remedy: `bring it back, ${restoreRemedy}, or give up the data with \`${acceptEmptyCommand(volume, "directory")}\``,
   };
 }
