@@ -59,6 +59,19 @@ t.test("a pod is created and deleted", async (t) => {
   await podGone(client, "sim");
 });
 
+t.test("the node's address replaces a former one in a pod's status", async (t) => {
+  const key = { namespace: "default", name: "moved" };
+  const spec = { nodeName: node.name, containers: [{ name: "main", image: "any/image:1" }] };
+  await client.create<Pod>(resourceRefs.pods, { apiVersion: "v1", kind: "Pod", metadata: key, spec });
+  await podWhere(client, key.name, "is ready", isReady);
+  const former = { hostIP: "192.0.2.1", hostIPs: [{ ip: "192.0.2.1" }] };
+  await client.patch(resourceRefs.pods, key, { status: former }, { type: "merge", subresource: "status" });
+  const pod = await podWhere(client, key.name, "has the new address", ({ status }) => status?.hostIP === "127.0.0.1");
+  t.same(pod.status?.hostIPs, [{ ip: "127.0.0.1" }]);
+  await client.delete(resourceRefs.pods, key);
+  await podGone(client, key.name);
+});
+
 t.test("RBAC decides who may call the kubelet", async (t) => {
   const rbac = "rbac.authorization.k8s.io";
   const post = (resource: string, body: object) =>

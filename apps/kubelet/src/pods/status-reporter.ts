@@ -109,9 +109,10 @@ export class StatusReporter {
 
 /** A strategic merge patch keeps what it does not mention, so whatever must go is removed explicitly. */
 function statusPatch(present: PodStatus | undefined, status: PodStatus): object {
-  const { podIPs, conditions = [] } = status;
+  const { hostIPs, podIPs, conditions = [] } = status;
   return {
     ...status,
+    ...(hostIPs === undefined ? {} : { hostIPs: [...hostIPs, { $patch: "replace" }] }),
     ...(podIPs === undefined ? {} : { podIPs: [...podIPs, { $patch: "replace" }] }),
     conditions: [
       ...conditions.map((condition) => ({ reason: null, message: null, ...condition })),
