@@ -62,15 +62,14 @@ spec:
             - --initial-cluster=weed-0=http://weed-0.weed:2380,weed-1=http://weed-1.weed:2380,weed-2=http://weed-2.weed:2380
           env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
           volumeMounts: [{name: data, subPath: etcd, mountPath: /data}]
+        # With -raftHashicorp, a lost master would be removed from the quorum until well after its return.
         - name: master
           image: chrislusf/seaweedfs:4.18
           command: [weed, -logtostderr, master, -ip=$(POD).weed, -ip.bind=0.0.0.0]
           args:
             - -peers=weed-0.weed:9333,weed-1.weed:9333,weed-2.weed:9333
             - -mdir=/data
-            - -raftHashicorp
             - -resumeState
-            - -heartbeatInterval=1s
             - -electionTimeout=2s
             - -defaultReplication=001
             - -volumeSizeLimitMB=1000

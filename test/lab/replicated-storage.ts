@@ -109,23 +109,14 @@ export class Journal {
     return journal;
   }
 
-  /** Every pod is ready, SeaweedFS knows its three volume servers, and only one machine has the volume mounted. */
+  /** Every pod is ready, SeaweedFS knows its three volume servers and filers, and only one machine has the volume mounted. */
   async awaitWhole(): Promise<void> {
     const via = this.#hosts[0]!;
     const check = async (): Promise<true> => {
       await via.kubectl("wait", "pods", "--all", "--for=condition=Ready", "--timeout=0");
-      const topology = await via.kubectl(
-        "exec",
-        "weed-0",
-        "-c",
-        "master",
-        "--",
-        "wget",
-        "-T3",
-        "-qO-",
-        "127.0.0.1:9333/dir/status",
-      );
-      if (new Set(topology.match(/weed-\d\.weed:8080/g)).size !== 3) throw new Error(topology);
+      const script = "wget -T3 -qO- 127.0.0.1:9333/dir/status; echo cluster.ps | timeout 10 weed shell";
+      const members = await via.kubectl("exec", "weed-0", "-c", "master", "--", "sh", "-c", script);
+      if (new Set(members.match(/weed-\d\.weed:(8080|8888)/g)).size !== 6) throw new Error(members);
       const mounts = await Promise.all(this.#hosts.map((host) => host.run("grep fuse.seaweedfs /proc/mounts || true")));
       if (mounts.filter(Boolean).length !== 1) throw new Error(`mounts: ${mounts.join("\n")}`);
       return true;
