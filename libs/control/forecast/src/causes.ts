@@ -1,8 +1,17 @@
 // Why a workload suffers, and the change that would improve it.
 
 const turnOnFailover = "run `triarch config set node-failover 10s`";
+const rehearse = "rehearse it with `triarch drill run machine-loss`";
 const texts = {
-  oneReplica: ["it has one ready replica", "run a second replica on another node"],
+  oneReplica: ["it has one ready replica", "if it keeps no state, run a second replica on another node"],
+  oneInstance: [
+    "it is one stateful instance, and must recover from a crash by itself",
+    "use the application's own replication, with a volume for each member; do not just scale it, since two writers can corrupt a volume",
+  ],
+  sharedClaim: [
+    "its replicas share a claim that allows one node",
+    "give each a volume of its own, and only then spread them",
+  ],
   notReady: ["none of its pods is ready now", "see `kubectl describe pod`"],
   colocated: [
     "all of its ready replicas are affected",
@@ -21,14 +30,17 @@ const texts = {
   ],
   toleration: ["it tolerates an unreachable node", "remove or shorten that toleration"],
   noController: ["no controller replaces it", "run it in a Deployment or a StatefulSet"],
-  awaitsPod: ["its Job waits for the pod to fail", "set podReplacementPolicy: TerminatingOrFailed"],
+  awaitsPod: [
+    "its Job waits for the pod to fail",
+    "if it may run twice at once, set podReplacementPolicy: TerminatingOrFailed",
+  ],
   jobFails: ["the lost pod exhausts its Job's backoffLimit", "add a podFailurePolicy that ignores DisruptionTarget"],
   evictionsStop: ["evictions stop when most of a zone is down", "spread the nodes over zones"],
   pinned: ["it is tied to the node", "let it run on other nodes too"],
   noCapacity: ["no other node has the capacity", "add a node, or lower its requests"],
   constraints: [
     "affinity, a taint or a volume excludes the other nodes",
-    "relax that constraint, or add a node that meets it",
+    "add a node that meets the constraint, or use a volume that more nodes reach",
   ],
   preempted: ["a displaced pod of a higher priority preempts it", "add a node, or raise its priority"],
   webhook: [
@@ -36,24 +48,39 @@ const texts = {
     "run the webhook on two nodes, and exempt its own namespace from it",
   ],
   quota: ["a quota rejects its successor", "leave room in the quota for the pods of one node"],
+  members: ["most members remain, and the application decides whether they take over a primary or a shard", rehearse],
   majority: [
-    "it loses its majority, which a replicated database needs",
-    "run three replicas or more, and at most one on each node",
+    "it loses its majority, which stops an application that needs a quorum",
+    "run an odd number of members, so that no node or zone has half of them",
   ],
-  primary: [
-    "a Service selects only its lost pods, and the application decides whether another takes over",
-    "rehearse it with `triarch drill run machine-loss`",
+  coldStart: ["all members restart together, and the application decides whether they recover", rehearse],
+  staleAddress: [
+    "a Service keeps the lost pod's address until that pod is removed",
+    "give clients a Service without publishNotReadyAddresses",
   ],
+  dependency: [
+    "it names a Service whose workload is affected",
+    "improve that workload's outcome, and let clients reconnect",
+  ],
+  needsApi: [
+    "it has a role in the API, and may stop without it, as a leader that keeps its lock there does",
+    "run three servers, and see whether the application can outlast the API",
+  ],
+  leavesData: [
+    "its pod is evicted, and a successor may then start on another node without the data",
+    "move the data into a claim of the default class, or select the node by kubernetes.io/hostname",
+  ],
+  primary: ["a Service selects only its lost pods, and the application decides whether another takes over", rehearse],
   ordered: [
     "its StatefulSet first waits for a pod that is not ready",
-    "fix that pod, or use podManagementPolicy: Parallel",
+    "create the StatefulSet again with podManagementPolicy: Parallel; `--cascade=orphan` keeps its pods",
   ],
   newTemplate: ["its successor would run a changed template", "finish or undo the rollout"],
   emptyDir: ["its successor starts with an empty emptyDir", "keep what must survive in a claim"],
   fileServer: ["the server of its volume is lost", "use replicated storage, or a file server outside the cluster"],
   noDriver: ["its next node lacks the CSI driver", "run the driver on every node that the pod may use"],
-  operator: ["another program decides what happens", "rehearse it with `triarch drill run machine-loss`"],
-  setting: ["a setting changes scheduling or evictions", "rehearse it with `triarch drill run machine-loss`"],
+  operator: ["another program decides what happens", rehearse],
+  setting: ["a setting changes scheduling or evictions", rehearse],
 } as const;
 
 export type CauseCode = keyof typeof texts;

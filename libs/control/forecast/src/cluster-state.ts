@@ -28,6 +28,7 @@ export interface Owner {
   readonly spec?:
     | {
         readonly replicas?: number;
+        readonly podManagementPolicy?: string;
         readonly selector?: LabelSelector;
         readonly template?: PodTemplateSpec;
         readonly podReplacementPolicy?: string;
@@ -63,6 +64,8 @@ export interface ClusterState {
   readonly csiNodes: readonly CSINode[];
   readonly csiDrivers: readonly CSIDriver[];
   readonly capacities: readonly CSIStorageCapacity[];
+  /** The service accounts that a binding gives a role, as NAMESPACE/NAME. */
+  readonly boundAccounts: readonly string[];
   /** Mutating and validating ones. */
   readonly webhooks: readonly ValidatingWebhook[];
 }

@@ -3,7 +3,7 @@ import type { Job, Node, Pod, StatefulSet } from "@triarch/apimachinery";
 import { backoffDelayMs } from "@triarch/base";
 import { claimsOf, exclusiveClaims, hasDefaultToleration, mobilityOf } from "@triarch/failover";
 import { controllerOf, nameOf, ordinalOf, planTaintEviction } from "@triarch/reconcile";
-import { cause, stuck, type Fate, type Move } from "./causes.ts";
+import { cause, stuck, type Cause, type Fate, type Move } from "./causes.ts";
 import { namespaceOf, type IndexedState } from "./cluster-state.ts";
 import type { Loss } from "./loss.ts";
 import { isServing } from "./workloads.ts";
@@ -13,7 +13,9 @@ const jobBackoff = { firstMs: 10_000, maxMs: 600_000 };
 
 /** @param node the pod's, with the taints of its loss */
 export function departureOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fate {
-  const fate = removalOf(cluster, loss, pod, node);
+  const removal = removalOf(cluster, loss, pod, node);
+  if (removal.outcome === "waits") return removal;
+  const fate = { ...removal, causes: [...removal.causes, ...lostScratch(pod)] };
   if (fate.outcome !== "moves") return fate;
   const { kind } = controllerOf(pod) ?? {};
   if (kind === "StatefulSet") return inStatefulSet(cluster, pod, fate);
@@ -30,10 +32,27 @@ function inStatefulSet(cluster: IndexedState, pod: Pod, fate: Move): Fate {
   if (earlier !== undefined && podManagementPolicy !== "Parallel") return stuck("waits", "ordered", nameOf(earlier));
   const isOutdated = pod.metadata?.labels?.["controller-revision-hash"] !== set.status?.updateRevision;
   if (isOutdated && ordinal >= (updateStrategy?.rollingUpdate?.partition ?? 0)) return stuck("unknown", "newTemplate");
-  // Beside a claim, an emptyDir is scratch space. Without one, it probably holds the state.
+  // Its name stays taken for as long as a finalizer holds the pod.
+  const [finalizer] = pod.metadata?.finalizers ?? [];
+  return finalizer === undefined ? fate : stuck("unknown", "operator", `the owner of the finalizer ${finalizer}`);
+}
+
+/** Beside a claim, an emptyDir is scratch space. Without one, it may hold the state. */
+function lostScratch(pod: Pod): readonly Cause[] {
   const scratch = pod.spec?.volumes?.find(({ emptyDir }) => emptyDir !== undefined);
-  if (scratch === undefined || claimsOf(pod).length > 0) return fate;
-  return { ...fate, causes: [...fate.causes, cause("emptyDir", scratch.name)] };
+  return scratch === undefined || claimsOf(pod).length > 0 ? [] : [cause("emptyDir", scratch.name)];
+}
+
+/** Nothing ties the successor of a pod with a `hostPath` to the node. */
+function leftData({ volumeOf, state }: IndexedState, pod: Pod, node: Node): readonly Cause[] {
+  const eviction = planTaintEviction(pod, node, 0, 0);
+  const isHeld =
+    controllerOf(pod)?.kind === "StatefulSet" ||
+    pod.spec?.nodeSelector?.["kubernetes.io/hostname"] !== undefined ||
+    claimsOf(pod).some((claim) => volumeOf(claim)?.spec?.nodeAffinity !== undefined) ||
+    (state.nodeFailoverMs !== undefined && exclusiveClaims(pod, volumeOf).length > 0);
+  if (isHeld || eviction.kind === "stay") return [];
+  return [cause("leavesData", `after ${eviction.kind === "wait" ? eviction.forMs / 1_000 : 0} s`)];
 }
 
 function inJob({ spec, status }: Job, fate: Move): Fate {
@@ -48,9 +67,11 @@ function inJob({ spec, status }: Job, fate: Move): Fate {
 
 function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fate {
   const ownerless = withoutSuccessor(cluster, pod);
-  if (ownerless !== undefined) return ownerless;
   const mobility = mobilityOf(pod, cluster.volumeOf);
-  if (mobility === "local") return stuck("waits", "localData");
+  const local = mobility === "local" ? [cause("localData")] : [];
+  if (ownerless !== undefined) return { ...ownerless, causes: [...ownerless.causes, ...local] };
+  if (mobility === "local")
+    return { outcome: "waits", causes: [...local, ...(loss.keepsQuorum ? leftData(cluster, pod, node) : [])] };
   if (!loss.keepsQuorum) return stuck("waits", "noQuorum");
   const eviction = planTaintEviction(pod, node, 0, 0);
   if (eviction.kind === "stay") return stuck("waits", "toleration");

@@ -5,11 +5,13 @@ import { isBeingDeleted, nameOf } from "@triarch/reconcile";
 import { stuck } from "./causes.ts";
 import { IndexedState, type ClusterState } from "./cluster-state.ts";
 import { departureOf } from "./departure.ts";
+import { Dependencies } from "./dependencies.ts";
 import { Loss } from "./loss.ts";
-import { byOutcome, Outcomes, type Workload } from "./outcome.ts";
+import { byOutcome, outcomeOf, type Workload } from "./outcome.ts";
 import { Placer, type Fates } from "./placement.ts";
 import { afterQuotas } from "./quotas.ts";
 import { idText, type Forecast, type LossForecast, type WorkloadForecast } from "./report.ts";
+import { backendsOf } from "./services.ts";
 import { afterFileServers, fileServers, localClaims, opaqueDrivers } from "./storage.ts";
 import { afterAdmission, podWebhooks } from "./webhooks.ts";
 import { workloadOf } from "./workloads.ts";
@@ -27,38 +29,53 @@ export function forecast(
   const placer = new Placer(cluster);
   const webhooks = podWebhooks(cluster);
   const servers = fileServers(cluster);
-  const outcomes = new Outcomes(cluster);
   const isShown = (item: { readonly namespace: string }): boolean => item.namespace === (namespace ?? item.namespace);
-  const groups = Map.groupBy(
-    cluster.pods.filter((pod) => !isBeingDeleted(pod)),
-    (pod) => idText(workloadOf(pod)),
-  );
-  const workloads = [...groups.values()]
-    .map((pods) => ({ id: workloadOf(pods[0] ?? {}), pods }))
-    .filter(({ id }) => isShown(id));
+  const workloads = workloadsOf(cluster);
+  const dependencies = new Dependencies(state, workloads);
   const claims = localClaims(cluster).filter(({ claim }) => isShown(claim));
   const losses = lossesOf(state).map((named): LossForecast => {
     const loss = new Loss(state, named.machines);
     const trials = placer
       .place(loss, afterQuotas(cluster, departures(cluster, loss)))
       .map((fates) => afterFileServers(afterAdmission(fates, webhooks), loss, servers));
-    const worstOf = (workload: Workload): readonly WorkloadForecast[] =>
-      trials
-        .flatMap((fates) => outcomes.of(workload, fates) ?? [])
+    const worst = new Map<Workload, WorkloadForecast>();
+    for (const workload of workloads) {
+      const result = trials
+        .flatMap((fates) => outcomeOf(cluster, workload, fates) ?? [])
         .sort(byOutcome)
-        .slice(-1);
+        .at(-1);
+      if (result !== undefined) worst.set(workload, result);
+    }
     return {
       ...named,
       keepsQuorum: loss.keepsQuorum,
-      workloads: workloads.flatMap(worstOf).sort((left, right) => byOutcome(right, left)),
+      workloads: dependencies
+        .spread(worst, loss)
+        .filter(isShown)
+        .sort((left, right) => byOutcome(right, left)),
       claims: claims.filter(({ nodes }) => nodes.some((node) => loss.machines.has(node))).map(({ claim }) => claim),
     };
   });
+  const shown = workloads.filter(({ id }) => isShown(id));
   const drivers = opaqueDrivers(
     cluster,
-    workloads.flatMap(({ pods }) => pods),
+    shown.flatMap(({ pods }) => pods),
   );
-  return { workloads: workloads.map(({ id }) => id), losses, drivers };
+  return { workloads: shown.map(({ id }) => id), losses, drivers };
+}
+
+function workloadsOf(cluster: IndexedState): readonly Workload[] {
+  const idOf = (pod: Pod): string => idText(workloadOf(pod));
+  const selections = cluster.state.services.flatMap((service) => {
+    const backends = backendsOf(cluster, service);
+    return [...new Set(backends.map(idOf))].map((id) => ({ id, service, backends }));
+  });
+  const services = Map.groupBy(selections, ({ id }) => id);
+  const groups = Map.groupBy(
+    cluster.pods.filter((pod) => !isBeingDeleted(pod)),
+    idOf,
+  );
+  return [...groups].map(([id, pods]) => ({ id: workloadOf(pods[0] ?? {}), pods, services: services.get(id) ?? [] }));
 }
 
 function lossesOf({ servers, nodes }: ClusterState): readonly LossName[] {

@@ -24,7 +24,7 @@ export interface LossForecast {
   readonly name: string;
   readonly machines: readonly string[];
   readonly keepsQuorum: boolean;
-  /** Only those that lose a pod. */
+  /** Only those that lose a pod, or something that they may need. */
   readonly workloads: readonly WorkloadForecast[];
   /** Those whose only copy is on these machines. */
   readonly claims: readonly { readonly namespace: string; readonly name: string; readonly size: string }[];

@@ -36,6 +36,7 @@ function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "", ...set
   };
   const state = {
     ...(Object.fromEntries(lists.map((name) => [name, [] as object[]])) as Record<(typeof lists)[number], object[]>),
+    boundAccounts: [] as string[],
     opaqueSetting: undefined as string | undefined,
     servers: servers.map((name: string) => ({ name, zone: "", isVoter: true, isUp: true })),
     csiNodes: names.map((name) => ({ metadata: { name }, spec: { drivers: [{ name: "d" }] } })),
@@ -90,7 +91,9 @@ function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "", ...set
     after: (machine: string) =>
       Object.fromEntries(
         lossOf(machine).workloads.map(({ name, outcome, seconds = [], causes }) => {
-          const codes = causes.map(({ code }) => code).filter((code) => code !== "oneReplica");
+          const codes = causes
+            .map(({ code }) => code)
+            .filter((code) => code !== "oneReplica" && code !== "oneInstance");
           return [name, [outcome, seconds, codes].flat().join(" ")];
         }),
       ),
@@ -134,7 +137,7 @@ t.test("each kind of workload, with node failover", async (t) => {
     tolerant: "waits toleration",
     job: "waits awaitsPod",
     bare: "waits noController",
-    postgres: "unknown operator",
+    postgres: "unknown majority operator",
   });
   t.same([lossOf("n1").claims, lossOf("n2").claims], [[{ namespace: "a", name: "disk", size: "5Gi" }], []]);
   t.equal(
@@ -271,12 +274,22 @@ t.test("surviving replicas that may not be enough", async (t) => {
   const { add, after, state } = clusterOf();
   add("StatefulSet", "spread", "n1 n2 n3");
   add("StatefulSet", "lopsided", "n1 n1 n2");
-  add("StatefulSet", "led", "n1 n2 n3");
+  add("ReplicaSet", "led", "n1 n2 n3");
   state.services.push({ metadata: { namespace: "a", name: "rw" }, spec: { selector: { app: "led", index: "0" } } });
-  t.same(after("n1"), { spread: "serves 5", lopsided: "unknown majority", led: "unknown primary" });
-  t.same(after("n2"), { spread: "serves 5", lopsided: "serves 5", led: "serves 5" });
+  t.same(after("n1"), { spread: "unknown members", lopsided: "unknown majority ordered", led: "unknown primary" });
+  t.same(after("n2"), { spread: "unknown members", lopsided: "unknown members", led: "serves 5" });
   state.owners[0] = { metadata: { uid: "spread", ownerReferences: [{ kind: "Database", controller: true }] } };
-  t.equal(after("n2")["spread"], "unknown operator");
+  t.equal(after("n2")["spread"], "unknown members operator");
+  state.services = [
+    { metadata: { namespace: "a", name: "all" }, spec: { selector: { app: "led" }, publishNotReadyAddresses: true } },
+  ];
+  add("StatefulSet", "together", "n3 n3");
+  add("EtcdCluster", "operated", "n3 n3 n2");
+  t.has(after("n3"), {
+    led: "unknown staleAddress",
+    together: "unknown colocated coldStart ordered",
+    operated: "unknown majority operator",
+  });
 });
 
 t.test("what a StatefulSet does with a lost pod", async (t) => {
@@ -312,4 +325,37 @@ t.test("storage that depends on the cluster", async (t) => {
   });
   t.same(lossOf("n1").claims, [{ namespace: "a", name: "export", size: "5Gi" }]);
   t.same([run().drivers, run("b").drivers], [["d", "other"], []]);
+});
+
+t.test("no remedy gives data a second writer, and data that is left behind is named", async (t) => {
+  const { add, claim, after, lossOf } = clusterOf();
+  const hostPath = { volumes: [{ name: "v", hostPath: { path: "/data" } }] };
+  add("ReplicaSet", "web", "n1");
+  add("ReplicaSet", "db", "n1", claim("db", { nfs: {} }, ["ReadWriteMany"]));
+  add("ReplicaSet", "pair", "n1 n1", claim("pair", { nfs: {} }));
+  add("ReplicaSet", "loose", "n1", hostPath);
+  add("ReplicaSet", "tied", "n1", { ...hostPath, nodeSelector: { [hostname]: "n1" } });
+  t.same(Object.fromEntries(lossOf("n1").workloads.map(({ name, causes }) => [name, causes.at(-1)?.code])), {
+    web: "oneReplica",
+    db: "oneInstance",
+    pair: "sharedClaim",
+    loose: "oneInstance",
+    tied: "oneInstance",
+  });
+  t.has(after("n1"), { loose: "waits localData leavesData", tied: "waits localData" });
+});
+
+t.test("a workload suffers with the API and with the Services that it names", async (t) => {
+  const { add, after, state } = clusterOf();
+  const naming = (value: string) => ({ containers: [{ name: "c", env: [{ name: "X", value }] }] });
+  add("StatefulSet", "db", "n1", { serviceAccountName: "leader", ...naming("db-0.db") });
+  add("ReplicaSet", "pool", "n2 n3", naming("postgres://app@db-0.db.a.svc:5432/app"));
+  add("ReplicaSet", "web", "n2", naming("--upstream=pool:6432"));
+  add("ReplicaSet", "other", "n2", naming("/var/db db.example.com"));
+  for (const name of ["db", "pool"])
+    state.services.push({ metadata: { namespace: "a", name }, spec: { selector: { app: name } } });
+  const dependents = { pool: "unknown dependency", web: "unknown dependency" };
+  t.same([after("n1"), after("n3"), after("")], [{ db: "moves 46", ...dependents }, { pool: "serves 5" }, {}]);
+  state.boundAccounts.push("a/leader");
+  t.same([after(""), after("s1")], [{ db: "unknown needsApi", ...dependents }, {}]);
 });

@@ -9,6 +9,7 @@ import {
   type Pod,
   type ReplicaSet,
   type ReplicationController,
+  type RoleBinding,
   type StatefulSet,
   type ValidatingWebhookConfiguration,
 } from "@triarch/apimachinery";
@@ -28,6 +29,8 @@ const summary = { podsMax: 500, timeoutMs: 3_000 };
 /** The controller manager's default. `timing: fast` only shortens it. */
 const nodeMonitorGraceMs = 40_000;
 const running = { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" };
+const admissionGroup = "admissionregistration.k8s.io";
+const rbacGroup = "rbac.authorization.k8s.io";
 const capacitiesRef = {
   ...resourceRefs.csiNodes,
   resource: "csistoragecapacities",
@@ -81,8 +84,8 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     fieldSelector: `metadata.name=${rosterName}`,
   });
   const configurations = [
-    ...(await list<ValidatingWebhookConfiguration>(webhookRef("Mutating"))),
-    ...(await list<ValidatingWebhookConfiguration>(webhookRef("Validating"))),
+    ...(await list<ValidatingWebhookConfiguration>(refOf(admissionGroup, "MutatingWebhookConfiguration"))),
+    ...(await list<ValidatingWebhookConfiguration>(refOf(admissionGroup, "ValidatingWebhookConfiguration"))),
   ];
   return {
     servers: await readServers(cluster, client),
@@ -109,6 +112,10 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     csiNodes: await list(resourceRefs.csiNodes),
     csiDrivers: await list(resourceRefs.csiDrivers),
     capacities: await list(capacitiesRef),
+    boundAccounts: [
+      ...(await list<RoleBinding>(refOf(rbacGroup, "RoleBinding"))),
+      ...(await list<RoleBinding>(refOf(rbacGroup, "ClusterRoleBinding"))),
+    ].flatMap(boundAccountsOf),
     webhooks: configurations.flatMap(({ webhooks = [] }) => webhooks),
   };
 }
@@ -140,15 +147,14 @@ function withLabelSelector({ metadata, spec }: ReplicationController): Owner {
   return { metadata, spec: { ...spec, selector: { matchLabels: spec?.selector ?? {} } } };
 }
 
-function webhookRef(type: "Mutating" | "Validating"): ResourceRef {
-  const kind = `${type}WebhookConfiguration`;
-  return {
-    group: "admissionregistration.k8s.io",
-    version: "v1",
-    kind,
-    resource: `${kind.toLowerCase()}s`,
-    namespaced: false,
-  };
+function boundAccountsOf({ metadata, subjects = [] }: RoleBinding): readonly string[] {
+  const accounts = subjects.filter(({ kind }) => kind === "ServiceAccount");
+  return accounts.map(({ namespace, name }) => `${namespace ?? metadata?.namespace}/${name}`);
+}
+
+/** For a list across all namespaces. */
+function refOf(group: string, kind: string): ResourceRef {
+  return { group, version: "v1", kind, resource: `${kind.toLowerCase()}s`, namespaced: false };
 }
 
 async function listAll<T extends KubeObject>(client: KubeClient, ref: ResourceRef, options: ListOptions): Promise<T[]> {
