@@ -1,6 +1,6 @@
 // Finds files and exports that nothing uses. What a package exports through its `package.json` counts as used.
 import type { KnipConfig } from "knip";
-import { commandEntries, pageEntries, programEntries } from "./tools/build/entries.ts";
+import { commandEntries, loaderEntry, pageEntries, programEntries } from "./tools/build/entries.ts";
 import { workspacePackages } from "./tools/lint/packages.js";
 
 const bundled = [...Object.values({ ...programEntries, ...commandEntries }), ...pageEntries.map((entry) => entry.in)];
@@ -17,6 +17,7 @@ const loadedByName = [
 ];
 
 const rootEntries = [
+  loaderEntry,
   "{test,tools}/**/main.ts",
   "test/**/*.{test,long}.ts",
   "test/{power-loss,raft-interaction}/run.ts",

@@ -1,12 +1,16 @@
-// Bundles all programs into one flat folder of ES modules.
-import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+// Bundles all programs into one flat folder: an ES module for each entry point, and the chunks that they share.
+import { hash } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build, type BuildOptions, type OutputFile } from "esbuild";
-import { commandEntries, pageEntries, programEntries, testingEntry } from "./entries.ts";
+import { chunkScript, entryModule, type ScriptOf } from "./chunk-format.ts";
+import { commandEntries, loaderEntry, pageEntries, programEntries, testingEntry } from "./entries.ts";
 import { deferredModules, lazyBuiltins, lazyLibraries, lazyUndici, pureLibraries } from "./plugins.ts";
 
 /** Bundled CommonJS dependencies still call `require` for Node's modules. */
 const requireShim = `const require=process.getBuiltinModule("module").createRequire(import.meta.url);`;
+/** A chunk's name is a hash of what esbuild wrote, and must also change with what is made of that. */
+const formatBanner = `// format ${hash("sha256", readFileSync(join(import.meta.dirname, "chunk-format.ts"))).slice(0, 8)}`;
 
 /**
  * Writes dist/. Chunks of earlier builds stay, because a running process may still import them.
@@ -18,6 +22,7 @@ export async function bundle(top: string): Promise<string[]> {
   const results = await Promise.all([
     build({ ...programs, entryPoints: programEntries }),
     build({ ...programs, entryPoints: commandEntries, define: { ...programs.define, "import.meta.main": "false" } }),
+    build({ ...common, target: programs.target, entryPoints: { loader: loaderEntry } }),
     build({ ...common, target: "node18", entryPoints: { testing: testingEntry } }),
     build({
       ...common,
@@ -29,17 +34,23 @@ export async function bundle(top: string): Promise<string[]> {
       legalComments: "none",
     }),
   ]);
-  const files = results.flatMap((result) => result.outputFiles);
-  checkWorkerEntries(files);
+  const [programFiles = [], commandFiles = [], ...others] = results.map((result) => result.outputFiles);
+  const modules = [...programFiles, ...commandFiles];
+  checkWorkerEntries([...modules, ...others.flat()]);
   mkdirSync(outdir, { recursive: true });
-  for (const file of files) if (isChunk(file) && !existsSync(file.path)) writeAtomically(file);
-  for (const file of files) if (!isChunk(file)) writeAtomically(file);
+  for (const { path, contents } of others.flat()) writeAtomically(path, contents);
+  writeModules(modules);
   return [...new Set(results.flatMap((result) => Object.keys(result.metafile.inputs)))];
 }
 
-/** Bundles one more program as those of dist/ are. `outdir` must be below `top`, where its native modules resolve. */
+/** Bundles one more program as plain ES modules. `outdir` must be below `top`, where its native modules resolve. */
 export async function bundleProgram(top: string, entryPoint: string, outdir: string): Promise<void> {
-  await build({ ...buildOptions(top, outdir).programs, entryPoints: [entryPoint], write: true });
+  await build({
+    ...buildOptions(top, outdir).programs,
+    entryPoints: [entryPoint],
+    banner: { js: requireShim },
+    write: true,
+  });
 }
 
 function buildOptions(top: string, outdir: string) {
@@ -61,7 +72,7 @@ function buildOptions(top: string, outdir: string) {
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: "none",
-    banner: { js: requireShim },
+    banner: { js: formatBanner },
     define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
     external: ["level", "cpu-features", "*.node"],
     logOverride: { "ignored-bare-import": "error" },
@@ -70,11 +81,28 @@ function buildOptions(top: string, outdir: string) {
   return { common, programs };
 }
 
+/** The entry points come last, so that a program that starts meanwhile finds its chunks. */
+function writeModules(files: readonly OutputFile[]): void {
+  const chunks = new Map(files.filter(isChunk).map((file) => [`./${basename(file.path)}`, file]));
+  const scripts = new Map<string, string>();
+  const scriptOf: ScriptOf = (specifier) => {
+    const chunk = chunks.get(specifier);
+    if (chunk !== undefined && !scripts.has(specifier)) {
+      if (!existsSync(chunk.path)) writeAtomically(chunk.path, chunkScript(chunk.path, chunk.text, scriptOf));
+      scripts.set(specifier, readFileSync(chunk.path, "utf8"));
+    }
+    return scripts.get(specifier);
+  };
+  for (const specifier of chunks.keys()) scriptOf(specifier);
+  for (const { path, text } of files.filter((file) => !isChunk(file)))
+    writeAtomically(path, entryModule(path, requireShim + text, scriptOf));
+}
+
 function isChunk(file: OutputFile): boolean {
   return basename(file.path).startsWith("chunk-");
 }
 
-function writeAtomically({ path, contents }: OutputFile): void {
+function writeAtomically(path: string, contents: string | Uint8Array): void {
   writeFileSync(`${path}.${process.pid}`, contents);
   renameSync(`${path}.${process.pid}`, path);
 }

@@ -40,3 +40,6 @@ export const pageEntries: readonly { readonly in: string; readonly out: string }
 
 /** Runs in the user's own process, on Node 18 or later. */
 export const testingEntry = "apps/triarch/src/testing/index.ts";
+
+/** Every program imports it, to load its chunks. */
+export const loaderEntry = "tools/build/runtime/loader.ts";

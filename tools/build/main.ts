@@ -15,6 +15,6 @@ if (!incremental) {
   writeDeclarations(top);
   writeLicenses(top, inputs);
 }
-const sources = inputs.filter((file) => /^(libs|apps)\//.test(file));
+const sources = inputs.filter((file) => /^(libs|apps|tools)\//.test(file));
 const tools = readdirSync(import.meta.dirname).map((name) => `tools/build/${name}`);
 recordBuild([...sources, ...tools, "package-lock.json"], startedAtMs);

@@ -1,13 +1,18 @@
 // Programs load code on demand, and a package manager deletes the old files while they run. So a supervisor runs from a
 // copy of the bundle, and keeps its version until it is restarted.
 import { constants } from "node:fs";
-import { createRequire, registerHooks } from "node:module";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bootIdOf } from "@triarch/machine";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { SupervisorPaths } from "./process-spec.ts";
 import { installationFolder, startProgramsFrom } from "./programs.ts";
+
+/** The bundle's loader, `tools/build/runtime/loader.ts`, adds this. */
+interface BundledMeta extends ImportMeta {
+  readonly loadChunksFrom?: (folder: string) => void;
+}
 
 /** To be called once, before any process is started. A checkout needs no copy: its builds keep the earlier files. */
 export async function keepPrograms(
@@ -25,9 +30,8 @@ export async function keepPrograms(
   }
   // The packages' scripts recognise a supervisor that needs no restart by this descriptor, which closes at its exit.
   platform.files.openSync(copy, "r");
-  const copyUrl = pathToFileURL(`${copy}/`);
-  loadFromCopy(platform, pathToFileURL(`${bundle}/`), copyUrl);
-  startProgramsFrom(copyUrl);
+  (import.meta as BundledMeta).loadChunksFrom?.(copy);
+  startProgramsFrom(pathToFileURL(`${copy}/`));
 }
 
 /** It changes with each installation, and with each boot, because the copy is not synced. */
@@ -48,19 +52,4 @@ async function copyBundle({ files }: Platform, { bundle, copy }: Record<"bundle"
   await files.writeFile(join(copy, "package.json"), JSON.stringify({ type: "module" }));
   // The one dependency that is not bundled. A master loads it when it starts.
   await files.symlink(dirname(createRequire(import.meta.url).resolve("level")), join(copy, "node_modules/level"));
-}
-
-/** The modules keep their URLs, so that those that are loaded already are not loaded again. */
-function loadFromCopy(platform: Platform, { href: bundleUrl }: URL, copyUrl: URL): void {
-  const found = { format: "module", shortCircuit: true } as const;
-  registerHooks({
-    resolve: (specifier, context, next) =>
-      specifier.startsWith("./") && context.parentURL?.startsWith(bundleUrl) === true
-        ? { ...found, url: new URL(specifier, bundleUrl).href }
-        : next(specifier, context),
-    load: (url, context, next) =>
-      url.startsWith(bundleUrl)
-        ? { ...found, source: platform.files.readFileSync(new URL(url.slice(bundleUrl.length), copyUrl), "utf8") }
-        : next(url, context),
-  });
 }
