@@ -71,8 +71,8 @@ export const stopTimeoutMs = 10_000;
 const drainLingerMs = 1_500;
 /** A response proves both: log lines are written synchronously, so a blocked log would block the response. */
 const responseChecks = ["ping", "log"].map((name): HealthCheck => ({ name, check: () => undefined }));
-/** Building the OpenAPI index blocks the thread, so clients that were waiting for readiness are served first. */
-const openApiDelayMs = 500;
+/** Building the OpenAPI index blocks the thread, so it waits until the clients have reconnected, unless one requests it. */
+const openApiDelayMs = 30_000;
 /** @throws Error if an address is in use, the service CIDR is invalid, or the store does not respond */
 export async function serveApi(platform: Platform, options: ServeApiOptions): Promise<ApiServer> {
   const server = new RunningApiServer(platform, options);

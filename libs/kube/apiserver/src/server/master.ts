@@ -49,6 +49,8 @@ export interface RunningMaster {
 
 /** How long start-up waits for a leader. The other masters may still be starting. */
 const leaderWaitMs = 60_000;
+/** Until then, other work would compete with the start of the store. */
+const slowStoreMs = 2_000;
 const leaderRetryMs = 100;
 const catchUpLogPeriodMs = 5_000;
 
@@ -73,6 +75,7 @@ export async function startMaster(
   const storeStarted = new AbortController();
   // A large store takes longer to open, so use the idle time to build the OpenAPI documents.
   loading
+    .then(() => platform.timers.sleep(slowStoreMs, { signal: storeStarted.signal }))
     .then(async () => (await import("./prepare-openapi.ts")).prepareOpenApi(storeStarted.signal))
     .catch(() => undefined); // `await loading` below rethrows the error and closes the store
   const worker = await starting.finally(() => storeStarted.abort());
