@@ -1,9 +1,10 @@
 // Bundles all programs into one flat folder: an ES module for each entry point, and the chunks that they share.
 import { hash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, join, relative } from "node:path";
 import { build, type BuildOptions, type OutputFile } from "esbuild";
 import { chunkScript, entryModule, type ScriptOf } from "./chunk-format.ts";
+import { directImports } from "./direct-imports.ts";
 import { commandEntries, loaderEntry, pageEntries, programEntries, testingEntry } from "./entries.ts";
 import { deferredModules, lazyBuiltins, lazyLibraries, lazyUndici, pureLibraries } from "./plugins.ts";
 
@@ -18,7 +19,7 @@ const formatBanner = `// format ${hash("sha256", readFileSync(join(import.meta.d
  */
 export async function bundle(top: string): Promise<string[]> {
   const outdir = join(top, "dist");
-  const { common, programs } = buildOptions(top, outdir);
+  const { common, programs, indexes } = buildOptions(top, outdir);
   const results = await Promise.all([
     build({ ...programs, entryPoints: programEntries }),
     build({ ...programs, entryPoints: commandEntries, define: { ...programs.define, "import.meta.main": "false" } }),
@@ -40,7 +41,8 @@ export async function bundle(top: string): Promise<string[]> {
   mkdirSync(outdir, { recursive: true });
   for (const { path, contents } of others.flat()) writeAtomically(path, contents);
   writeModules(modules);
-  return [...new Set(results.flatMap((result) => Object.keys(result.metafile.inputs)))];
+  const inputs = results.flatMap((result) => Object.keys(result.metafile.inputs));
+  return [...new Set([...inputs, ...[...indexes].map((file) => relative(top, file))])];
 }
 
 /** Bundles one more program as plain ES modules. `outdir` must be below `top`, where its native modules resolve. */
@@ -54,6 +56,7 @@ export async function bundleProgram(top: string, entryPoint: string, outdir: str
 }
 
 function buildOptions(top: string, outdir: string) {
+  const indexes = new Set<string>();
   const common = {
     absWorkingDir: top,
     outdir,
@@ -76,9 +79,16 @@ function buildOptions(top: string, outdir: string) {
     define: { __dirname: "import.meta.dirname", __filename: "import.meta.filename" },
     external: ["level", "cpu-features", "*.node"],
     logOverride: { "ignored-bare-import": "error" },
-    plugins: [pureLibraries(top), deferredModules, lazyBuiltins, lazyLibraries(top), lazyUndici(top)],
+    plugins: [
+      directImports(top, indexes),
+      pureLibraries(top),
+      deferredModules,
+      lazyBuiltins,
+      lazyLibraries(top),
+      lazyUndici(top),
+    ],
   } satisfies BuildOptions;
-  return { common, programs };
+  return { common, programs, indexes };
 }
 
 /** The entry points come last, so that a program that starts meanwhile finds its chunks. */

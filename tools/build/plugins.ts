@@ -1,6 +1,6 @@
 // esbuild plugins that keep unused code from being loaded.
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import type { Plugin } from "esbuild";
 
 /** Modules of our libraries have no import-time effects, so a program gets only those whose exports it uses. */
@@ -10,8 +10,8 @@ export function pureLibraries(top: string): Plugin {
   return {
     name: "pure-libraries",
     setup(build) {
-      build.onResolve({ filter: /^@triarch\/|^\..*\.ts$/ }, ({ path, resolveDir }) => {
-        const file = path.startsWith(".") ? join(resolveDir, path) : require.resolve(path);
+      build.onResolve({ filter: /^@triarch\/|^[./].*\.ts$/ }, ({ path, resolveDir }) => {
+        const file = path.startsWith("@") ? require.resolve(path) : resolve(resolveDir, path);
         return { path: file, sideEffects: !file.startsWith(libs) };
       });
     },

@@ -1,5 +1,4 @@
 // Locates the Node 26 that is installed with triarch. Plain JavaScript for Node 18 and later.
-import { spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
 
 /** The running Node if it is recent enough, otherwise the one from triarch's optional dependencies. */
@@ -25,6 +24,7 @@ const libraryPackages = {
 
 /** Throws an error with the remedy if the dynamic loader cannot start that Node. */
 export function requireStartable(node) {
+  const { spawnSync } = createRequire(import.meta.url)("node:child_process");
   const { status, stderr, error } = spawnSync(node, ["--version"], { encoding: "utf8" });
   if (status === 0) return;
   const library = Object.keys(libraryPackages).find((name) => stderr?.includes(`${name}: cannot open`));

@@ -1,13 +1,15 @@
 #!/usr/bin/env node
 // The `triarch` command: switches to Node 26, then runs dist/cli.js. In a checkout it first rebuilds a stale dist/,
 // or runs the TypeScript sources if TRIARCH_FROM_SOURCE=1.
-import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import module from "node:module";
-import { constants, homedir } from "node:os";
-import { join } from "node:path";
 import { hideToken } from "./hide-token.js";
 import { ownNode, requireStartable } from "./own-node.js";
+
+// An import would evaluate the lazy exports of these modules.
+const require = module.createRequire(import.meta.url);
+const { existsSync } = require("node:fs");
+const { constants, homedir } = require("node:os");
+const { join } = require("node:path");
 
 const top = new URL("../../../", import.meta.url);
 
@@ -41,7 +43,7 @@ function restartOn(node) {
   const stdio = Array.from({ length: Math.max(2, ...pipes) + 1 }, (_, fd) =>
     fd < 3 || pipes.includes(fd) ? fd : "ignore",
   );
-  const child = spawn(node, args, { stdio });
+  const child = require("node:child_process").spawn(node, args, { stdio });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
   child.on("error", fail);
   child.on("exit", (code, signal) => (process.exitCode = code ?? 128 + constants.signals[signal]));

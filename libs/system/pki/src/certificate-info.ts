@@ -32,6 +32,8 @@ function parsed(certificatePem: string): X509Certificate {
 /** Reads the first certificate of a PEM string. @throws Error if there is none */
 export function certificateInfo(certificatePem: string): CertificateInfo {
   const certificate = parsed(certificatePem);
+  // In Node 26, `toLegacyObject` leaves `node:tls` without `createSecureContext` if it is the first to load that module.
+  process.getBuiltinModule("node:tls");
   const { subject, ext_key_usage: usages = [] } = certificate.toLegacyObject();
   const notBeforeMs = certificate.validFromDate.getTime();
   const notAfterMs = certificate.validToDate.getTime();

@@ -1,4 +1,4 @@
-import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import type * as crypto from "node:crypto";
 import type { Rng } from "@triarch/base";
 
 /** The system's is fit for secrets. */
@@ -10,9 +10,13 @@ export interface Random extends Rng {
 
 const fractionSteps = 2 ** 47;
 
+let loaded: typeof crypto | undefined;
+/** Loading it takes a tenth of a short command's time. */
+const source = (): typeof crypto => (loaded ??= process.getBuiltinModule("node:crypto"));
+
 export const systemRandom: Random = {
-  next: () => randomInt(fractionSteps) / fractionSteps,
-  int: (bound) => randomInt(bound),
-  bytes: (count) => randomBytes(count),
-  uuid: () => randomUUID(),
+  next: () => source().randomInt(fractionSteps) / fractionSteps,
+  int: (bound) => source().randomInt(bound),
+  bytes: (count) => source().randomBytes(count),
+  uuid: () => source().randomUUID(),
 };

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import type { Platform } from "@triarch/platform";
 import type { RunningProcess } from "./running-process.ts";
@@ -81,6 +80,8 @@ export function socketPath(platform: Platform, paths: SupervisorPaths, name: str
   const inside = join(paths.run, `${name}.sock`);
   if (Buffer.byteLength(inside) <= socketPathBytesMax) return inside;
   const suffix = name === "supervisor" ? "" : `-${name}`;
+  // Every command loads this module, and few paths are this long.
+  const { createHash } = process.getBuiltinModule("node:crypto");
   return join(
     platform.os.tmpdir(),
     `triarch-${createHash("sha256").update(paths.root).digest("hex").slice(0, 16)}${suffix}.sock`,
