@@ -21,7 +21,6 @@ const interruptions = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 export interface ApiProcess {
   readonly url: string;
   readonly port: number;
-  /** The pid of `triarch api`, whose child process is the server. */
   readonly pid: number;
   readonly caFile: string;
   readonly kubeconfig: string;
@@ -39,8 +38,7 @@ export async function startApiProcess(...more: readonly string[]): Promise<ApiPr
   const dataDir = join(folder, "data");
   const port = await freePort();
   const args = [triarchProgram(top), "api", "--port", String(port), "--token", adminToken, "--data-dir", dataDir];
-  // The server is a child of the program, so both get their own process group, which is killed here if the test is
-  // killed.
+  // It gets its own process group, which is killed here if the test is killed.
   const child = spawn(process.execPath, [...args, ...more], { stdio: ["ignore", "pipe", "pipe"], detached: true });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));

@@ -130,14 +130,18 @@ function exitCodeOf(platform: Platform, error: unknown): number {
   return error instanceof UsageError ? 2 : 1;
 }
 
-export async function main(platform: Platform): Promise<void> {
+export async function main(
+  platform: Platform,
+  argv: readonly string[] = platform.process.argv.slice(2),
+): Promise<void> {
   // Exit explicitly, so that a stuck worker thread cannot keep the process alive.
-  platform.process.exit(
-    await serve(platform, platform.process.argv.slice(2)).catch((error) => exitCodeOf(platform, error)),
-  );
+  platform.process.exit(await serve(platform, argv).catch((error) => exitCodeOf(platform, error)));
 }
 
-if (import.meta.main) {
+/** Makes this process an API server. It handles the signals, and ends the process. */
+export function runApiServer(platform: Platform, argv?: readonly string[]): Promise<void> {
   shrinkWhenIdle();
-  await main(systemPlatform);
+  return main(platform, argv);
 }
+
+if (import.meta.main) await runApiServer(systemPlatform);

@@ -1,6 +1,6 @@
+import { runApiServer } from "@triarch/apiserver";
 import { requireDataDirectory } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
-import { runProgram } from "./run-program.ts";
 
 export interface ApiOptions {
   readonly port: number;
@@ -10,7 +10,7 @@ export interface ApiOptions {
   readonly history?: string;
 }
 
-/** Runs a standalone API server in the foreground. */
+/** Runs a standalone API server in this process, which saves the start and the memory of another Node. */
 export async function apiCommand(platform: Platform, options: ApiOptions, signal: AbortSignal): Promise<number> {
   await requireDataDirectory(options.dataDir, ["standalone", "empty", "foreign"], { platform });
   const args = [
@@ -24,5 +24,8 @@ export async function apiCommand(platform: Platform, options: ApiOptions, signal
   ];
   if (options.plainHttp === true) args.push("--plain-http");
   if (options.history !== undefined) args.push("--history", options.history);
-  return runProgram(platform, "apiserver", args, signal);
+  // From here on the server handles the signals, and ends the process.
+  signal.throwIfAborted();
+  await runApiServer(platform, args);
+  return 0;
 }
