@@ -6,9 +6,16 @@ import { CodeCache } from "../../tools/build/runtime/code-cache.ts";
 let runs = 0;
 
 /** One run of a program whose only chunk has a function that returns `value`. */
-function run(folder: string, { value = 1, workMs = 0, filesMax = 10 } = {}) {
+function run(folder: string, { value = 1, workMs = 0, filesMax = 10, shippedFolder = join(folder, "none") } = {}) {
   let usedMs = 0;
-  const cache = new CodeCache({ folder, program: "test", checkpointsMs: [60_000], filesMax, workMs: () => usedMs });
+  const cache = new CodeCache({
+    folder,
+    shippedFolder,
+    program: "test",
+    checkpointsMs: [60_000],
+    filesMax,
+    workMs: () => usedMs,
+  });
   // Each run has another path, which also keeps V8's cache in memory out of it.
   const path = `/installation-${runs++}/chunk-A.js`;
   const script = cache.compile(path, Buffer.from(`({ call() { return [${value}, new Error().stack]; } })`));
@@ -37,6 +44,16 @@ t.test("only a run that has done more work replaces the file, and adds its funct
   utimesSync(file, 0, 0);
   run(folder, { workMs: 110 });
   t.equal(statSync(file).mtimeMs, 0);
+});
+
+t.test("a shipped file is used as it is, unless it is damaged", async (t) => {
+  const root = t.testdir({ shipped: {}, own: {} });
+  const [shippedFolder, folder] = [join(root, "shipped"), join(root, "own")];
+  run(shippedFolder);
+  t.match(run(folder, { shippedFolder, workMs: 100 }), { result: 1, isHit: true });
+  t.same(readdirSync(folder), []);
+  writeFileSync(onlyFile(shippedFolder), "damaged file");
+  t.match([run(folder, { shippedFolder }), run(folder, { shippedFolder })], [{ isHit: false }, { isHit: true }]);
 });
 
 t.test("a damaged file is replaced", async (t) => {

@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { formats } from "./formats.ts";
+import { precompile } from "./precompile.ts";
 import { readManifest, stage, top } from "./stage.ts";
 
 function choose<Name extends string>(flag: string, given: string, known: readonly Name[]): readonly Name[] {
@@ -15,7 +16,7 @@ function choose<Name extends string>(flag: string, given: string, known: readonl
   return known.filter((name) => names.includes(name));
 }
 
-function main(): void {
+async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
       format: { type: "string", default: "deb,rpm,tar" },
@@ -42,6 +43,12 @@ function main(): void {
     for (const architecture of architectures) {
       const prefix = join(scratch, architecture);
       stage(prefix, architecture);
+      if (process.platform === "linux" && architecture === process.arch)
+        await precompile(prefix).catch((error: unknown) =>
+          console.error(
+            `warning: the ${architecture} packages have no compiled code, so first starts are slower: ${String(error)}`,
+          ),
+        );
       for (const { tool, pack } of chosen) {
         const work = join(scratch, `${architecture}-${tool}`);
         mkdirSync(work);
@@ -57,7 +64,7 @@ function main(): void {
 }
 
 try {
-  main();
+  await main();
 } catch (error) {
   console.error(`error: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;

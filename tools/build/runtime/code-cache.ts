@@ -22,6 +22,10 @@ const pauseMs = 20;
 
 export interface CodeCacheOptions {
   readonly folder: string;
+  /** The files that came with the package. One that V8 accepts is used as it is, and nothing is written for its chunk. */
+  readonly shippedFolder?: string | undefined;
+  /** Every run adds its functions, however short it is. */
+  readonly isPrecompiling?: boolean;
   /** Programs call different functions of a chunk, so each has its own files. */
   readonly program: string;
   /** The delays after which a chunk's file may be replaced. An earlier exit counts as one. */
@@ -46,17 +50,26 @@ export class CodeCache {
   readonly #warming = new Set<Entry>();
   #saving = Promise.resolve();
   #isPrepared = false;
+  /** V8 rejects all that another version, or one with other flags, has compiled. */
+  #isShippedRejected = false;
 
   constructor(options: CodeCacheOptions) {
     this.#options = options;
   }
 
   compile(filename: string, source: Buffer): Script {
-    const { folder, program, workMs } = this.#options;
-    const file = path.join(folder, `${program}-${path.basename(filename, ".js")}-${crc32(source).toString(16)}`);
-    const saved = readIntact(file);
+    const { folder, shippedFolder, program, workMs } = this.#options;
+    const name = `${program}-${path.basename(filename, ".js")}-${crc32(source).toString(16)}`;
+    const file = `${folder}/${name}`;
+    const shipped =
+      shippedFolder === undefined || this.#isShippedRejected ? undefined : readIntact(`${shippedFolder}/${name}`);
+    const saved = shipped ?? readIntact(file);
     const script = new vm.Script(source.toString(), { filename, cachedData: saved?.subarray(dataOffset) });
     const isHit = saved !== undefined && script.cachedDataRejected === false;
+    if (shipped !== undefined) {
+      this.#isShippedRejected = !isHit;
+      return script;
+    }
     const entry = {
       file,
       script,
@@ -86,6 +99,7 @@ export class CodeCache {
 
   #isOutdated({ loadedAtMs, workAtLoadMs, savedWorkMs }: Entry): boolean {
     if (Date.now() - loadedAtMs > ageMsMax) return false;
+    if (this.#options.isPrecompiling === true) return true;
     return this.#options.workMs() - workAtLoadMs > savedWorkMs * workGrowthMin + workMsMin;
   }
 

@@ -3,12 +3,13 @@
 import { CodeCache } from "./code-cache.ts";
 
 // An import would evaluate the lazy exports of these modules.
-const { readFileSync } = process.getBuiltinModule("node:fs");
+const { existsSync, readFileSync } = process.getBuiltinModule("node:fs");
 const { createRequire, getCompileCacheDir } = process.getBuiltinModule("node:module");
 const path = process.getBuiltinModule("node:path");
 const { Script } = process.getBuiltinModule("node:vm");
 
 const require = createRequire(import.meta.url);
+const folderUrl = new URL("./", import.meta.url).href;
 
 /** A chunk's `import.meta`. */
 interface ChunkMeta extends ImportMeta {
@@ -42,13 +43,13 @@ class Loader {
   }
 
   #evaluate(specifier: string): object {
-    const filename = path.join(import.meta.dirname, specifier);
-    const source = readFileSync(path.join(this.#folder, specifier));
+    const filename = import.meta.dirname + specifier.slice(1);
+    const source = readFileSync(this.#folder + specifier.slice(1));
     const script = this.#cache?.compile(filename, source) ?? new Script(source.toString(), { filename });
     const meta: ChunkMeta = {
       ...import.meta,
       filename,
-      url: new URL(specifier, import.meta.url).href,
+      url: folderUrl + specifier.slice(2),
       loadChunksFrom: (folder) => void (this.#folder = folder),
     };
     return (script.runInThisContext() as Chunk)(this, meta, require);
@@ -66,8 +67,11 @@ export function loaderFor(entry: ImportMeta): Loader {
 function openCache(program: string): CodeCache | undefined {
   const parent = getCompileCacheDir();
   if (parent === undefined) return undefined;
+  const shipped = path.join(import.meta.dirname, "compiled");
   const cache = new CodeCache({
     folder: path.join(parent, "chunks"),
+    shippedFolder: existsSync(shipped) ? shipped : undefined,
+    isPrecompiling: process.env["TRIARCH_PRECOMPILE"] === "1",
     program,
     checkpointsMs: [2_000, 10_000],
     filesMax: 2_000,

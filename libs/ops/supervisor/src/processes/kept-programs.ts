@@ -48,7 +48,12 @@ function stampOf(platform: Platform, bundle: string): string | undefined {
 async function copyBundle({ files }: Platform, { bundle, copy }: Record<"bundle" | "copy", string>): Promise<void> {
   await files.rm(copy, { recursive: true, force: true });
   await files.mkdir(join(copy, "node_modules"), { recursive: true, mode: 0o700 });
-  await files.cp(bundle, copy, { recursive: true, mode: constants.COPYFILE_FICLONE });
+  // Compiled code is found by the content of its source, so that of another version is only a miss.
+  const keep = (name: string): Promise<void> =>
+    name === "compiled"
+      ? files.symlink(join(bundle, name), join(copy, name))
+      : files.copyFile(join(bundle, name), join(copy, name), constants.COPYFILE_FICLONE);
+  await Promise.all((await files.readdir(bundle)).map(keep));
   await files.writeFile(join(copy, "package.json"), JSON.stringify({ type: "module" }));
   // The one dependency that is not bundled. A master loads it when it starts.
   await files.symlink(dirname(createRequire(import.meta.url).resolve("level")), join(copy, "node_modules/level"));
