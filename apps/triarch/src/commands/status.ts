@@ -1,5 +1,5 @@
 import colours from "picocolors";
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, readingFrom, type ClusterTarget } from "@triarch/access";
 import { readForecastSummary, recipientsLine, snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
@@ -25,10 +25,11 @@ export async function statusCommand(platform: Platform, options: StatusOptions, 
       status.members.length > 0 &&
       status.nodes.length > 0 &&
       status.members.every(({ role }) => role !== "unreachable");
+    const leader = status.members.find(({ role }) => role === "leader");
     if (!canForecast || options.output === "json") forecast = undefined;
     else if (refreshes % refreshesPerForecast === 0)
       forecast = await openCluster(options, { platform })
-        .then(readForecastSummary)
+        .then((cluster) => readForecastSummary(readingFrom(cluster, leader?.apiUrl)))
         .catch(() => "not made");
     const text = options.output === "json" ? printableJson(status) : renderStatus(platform, status, forecast);
     if (options.watch === true && platform.process.stdout.isTTY) platform.process.stdout.write("\u001b[H\u001b[2J");

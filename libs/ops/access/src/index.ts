@@ -8,6 +8,7 @@ export {
   type ClusterTarget,
 } from "./admin/admin-access.ts";
 export { type AccessGrant } from "./admin/remote-access.ts";
+export { readingFrom } from "./admin/direct-reads.ts";
 export { drainStep, evictPods, needsEviction, setUnschedulable, type RemainingPod } from "./api/drain.ts";
 export { eachObject, listObjects } from "./api/list-objects.ts";
 export { applyObject, hasStatus, ifExists, objectKey } from "./api/objects.ts";

@@ -1,7 +1,7 @@
 // Administrator access to the API and the etcd ports, from a data directory or from a kubeconfig.
 import { join } from "node:path";
 import { seededRng } from "@triarch/base";
-import { kubeClientFromFile, type BalancedKubeClient } from "@triarch/client";
+import type { BalancedKubeClient } from "@triarch/client";
 import {
   etcdTls,
   readTls,
@@ -92,12 +92,13 @@ export async function openAdminAccess(
 }
 
 /** A balanced client for a kubeconfig file. */
-export function connectWith(
+export async function connectWith(
   kubeconfig: string,
   userAgent: string,
   requestTimeoutMs = 10_000,
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<BalancedKubeClient> {
+  const { kubeClientFromFile } = await import("../api/balanced-client.ts");
   return kubeClientFromFile(
     kubeconfig,
     {

@@ -4,6 +4,7 @@ import {
   connectWith,
   openCluster,
   readBackupRecords,
+  readingFrom,
   type ClusterConnection,
   type ClusterTarget,
 } from "@triarch/access";
@@ -102,7 +103,7 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
   const [api, schedules] = await Promise.all([
     hasQuorum
       ? fromApi(
-          cluster.connect("triarch-status", responseTimeoutMs),
+          readingFrom(cluster, leader?.apiUrl).connect("triarch-status", responseTimeoutMs),
           (client) => readApiStatus(cluster.platform, client),
           failedReads,
         )

@@ -1,6 +1,6 @@
 // Every certificate that a topology needs. There are four CAs: `ca` for the Kubernetes API, `etcd-ca` and `peer-ca` so
 // that no Kubernetes identity can open the store, and `front-proxy-ca`, whose client may assert any user's identity.
-import { isIP } from "node:net";
+import { isIPv4, isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { CertificateNames } from "@triarch/pki";
 import { setting, settingList, type Settings } from "@triarch/host-plan";
@@ -85,11 +85,16 @@ function masterIdentities({ name, addresses }: MasterPlan, settings: Settings): 
       name: `${name}-apiserver`,
       ca: "ca",
       commonName: serverCommonName,
-      dnsNames: names.filter((value) => isIP(value) === 0),
-      ipAddresses: names.filter((value) => isIP(value) !== 0),
+      dnsNames: names.filter((value) => !isAddress(value)),
+      ipAddresses: names.filter(isAddress),
       usages: ["server"],
     },
     { ...member, name: `${name}-etcd`, ca: "etcd-ca", usages: ["server"] },
     { ...member, name: `${name}-peer`, ca: "peer-ca", usages: ["server", "client"] },
   ];
+}
+
+/** `isIP` would compile Node's pattern for IPv6 at the first DNS name, which takes 9 ms of a short command. */
+function isAddress(name: string): boolean {
+  return name.includes(":") ? isIPv6(name) : isIPv4(name);
 }

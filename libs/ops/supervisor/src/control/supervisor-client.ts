@@ -111,6 +111,8 @@ export class SupervisorClient {
       `http://supervisor${path}`,
       {
         socketPath,
+        // Otherwise Node tests whether the host is an IPv6 address, and compiling that pattern takes 9 ms.
+        servername: "",
         method,
         body,
         timeoutMs: method === "GET" ? 10_000 : 60_000,
