@@ -94,3 +94,24 @@ t.test("a host waits for an address that a setting names, and follows a detected
     t.match(moved.actions, [{ change: { address: { current: "10.0.0.9" } } }]);
   }
 });
+
+t.test("a server that has only the keys of a backup does not join a copy of its cluster", async (t) => {
+  const incarnation = { clusterId: "copy", number: 1, storeId: "copied", admitted: [] };
+  t.match(planOf({ membership: joining }, {}, { incarnation }).state, { kind: "blocked", code: "wrongCluster" });
+});
+
+t.test("of two learners with one name, at most one gets a vote", async (t) => {
+  const membership = { ...(second.desired.membership as ActiveMembership), isLearner: true };
+  const planWith = (ownName: string, otherName: string) => {
+    const members = [
+      ...running.quorum!.members.map((member) =>
+        member.id === membership.id ? { ...member, name: ownName, isLearner: true } : member,
+      ),
+      { id: "other", name: otherName, isLearner: true, peerUrl: "https://other" },
+    ];
+    return planOf({ membership }, { groups: running.groups, learnerLag: 0, quorum: { ...running.quorum!, members } });
+  };
+  t.same(planWith("", "").actions, []);
+  t.same(planWith("s2", "").actions, [{ kind: "promote", id: membership.id }]);
+  t.match(planWith("s2", "s2").state, { kind: "refused", code: "alreadyExists" });
+});

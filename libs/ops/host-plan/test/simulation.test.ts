@@ -5,10 +5,10 @@ import { compareIncarnations } from "../src/model/incarnation.ts";
 
 const seeds = Array.from({ length: 500 }, (_, i) => i + 1);
 
-function firstViolation(plant: Plant): string | undefined {
+function firstViolation(plant: Plant, wanted = /./): string | undefined {
   for (const seed of seeds) {
     const { violation } = simulate(seed, plant) ?? {};
-    if (violation !== undefined) return violation;
+    if (violation !== undefined && wanted.test(violation)) return violation;
   }
   return undefined;
 }
@@ -38,7 +38,8 @@ t.test("it finds servers that resume the old cluster after a restore", async (t)
     const peers = observed.peers?.filter((peer) => compareIncarnations(peer.incarnation, incarnation) <= 0);
     return { ...observed, peers, notices: [] };
   };
-  t.match(firstViolation(plant), /serves a superseded store/);
+  // In some seeds this fault only prevents convergence.
+  t.ok(firstViolation(plant, /serves a superseded store/));
 });
 
 t.test("it finds a copied directory that starts beside its original", async (t) => {

@@ -2,7 +2,7 @@
 import type { ActiveMembership, DesiredHost, JoiningMembership } from "../model/desired.ts";
 import type { ObservedStore, StoreTag } from "../model/observed.ts";
 import { blocked, recording, refused, starting, type HostPlan, type HostView } from "../model/plan.ts";
-import { ownQuorum } from "./plan-incarnation.ts";
+import { expectedStoreId, ownQuorum } from "./plan-incarnation.ts";
 import { planClosedRotation, planJoinSettings, planOtherCas } from "./plan-return.ts";
 
 export function storeOwner({ storeId, id }: Pick<ActiveMembership, "storeId" | "id">): string {
@@ -52,6 +52,12 @@ function planMember(view: HostView, membership: ActiveMembership): HostPlan | un
       { membership: changed },
       member.isLearner ? undefined : `promoted ${desired.name} to a voting member`,
     );
+  }
+  // Only a token reserves a name, so two installed servers that join together without one may have the same.
+  const namesake = quorum?.members.find(({ id, name }) => id !== membership.id && name === desired.name);
+  if (namesake !== undefined && membership.isLearner && desired.servers.length > 0) {
+    const remedy = `run \`triarch member remove ${membership.id}\` on another server, delete this data directory, and use another --name`;
+    return refused("alreadyExists", `the member at ${namesake.peerUrl} is also named ${desired.name}`, remedy);
   }
   const { store } = observed;
   const tag = (phase: StoreTag["phase"]): HostPlan =>
@@ -117,6 +123,16 @@ function describeLoss(store: ObservedStore, owner: string): string {
   return tag === undefined || tag.owner === owner ? "is missing" : "belongs to another member";
 }
 
+/** A server that has its keys from a backup knows no store yet, and a test copy of its cluster would accept them (I3). */
+function planOtherCluster({ desired, observed: { peers = [] } }: HostView): HostPlan | undefined {
+  const other = peers.find(
+    ({ incarnation, isServing }) => isServing && incarnation.clusterId !== desired.incarnation.clusterId,
+  );
+  if (other === undefined || expectedStoreId(desired) !== undefined) return undefined;
+  const remedy = "stop this server, and repeat its restore with another --first-server";
+  return blocked("wrongCluster", `${other.endpoint.apiUrl} belongs to another cluster than ${desired.name}`, remedy);
+}
+
 function planJoin(view: HostView, { replaces, staysLearner }: JoiningMembership): HostPlan {
   const { name, endpoint } = view.desired;
   const quorum = ownQuorum(view);
@@ -124,7 +140,7 @@ function planJoin(view: HostView, { replaces, staysLearner }: JoiningMembership)
     const remedy = "start a majority of the servers, or pass --join with the address of one";
     return planOtherCas(view) ?? blocked("noQuorum", `${name} cannot join: it reaches no quorum`, remedy);
   }
-  const preparation = planClosedRotation(view) ?? planJoinSettings(view);
+  const preparation = planOtherCluster(view) ?? planClosedRotation(view) ?? planJoinSettings(view);
   if (preparation !== undefined) return preparation;
   // Nothing is set aside before there is a quorum to copy from: the old store may still be needed for a recovery.
   if (!isEmpty(view.observed.store)) return starting("setting its old store aside", { kind: "set-store-aside" });

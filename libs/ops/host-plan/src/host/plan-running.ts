@@ -47,7 +47,8 @@ function memberActions(view: HostView): readonly HostAction[] {
   // A master that is about to restart would be a voter that is down.
   const { groups, learnerLag = Infinity } = view.observed;
   const hasCaughtUp = groups.master === "running" && learnerLag <= promotionLagMax;
-  return member.isLearner && membership.staysLearner !== true && hasCaughtUp
+  // Its name is published first, so that of two learners with the same name the later one sees the other.
+  return member.isLearner && membership.staysLearner !== true && hasCaughtUp && member.name !== ""
     ? [{ kind: "promote", id: member.id }]
     : [];
 }

@@ -83,7 +83,9 @@ function changeMembers(world: World, { desired }: SimulatedMachine, store: Store
     (store.members = store.members.map((member) => (member.id === id ? { ...member, ...change } : member)));
   const isTaken = store.members.some(({ peerUrl }) => peerUrl === endpoint.peerUrl);
   const isStandby = membership.kind === "joining" && membership.staysLearner === true;
-  const allowsLearner = (member: QuorumMember) => (member.isLearner ? member.name !== "" : isStandby || isUp(member));
+  const mayJoinTogether = store.members.length === 2;
+  const allowsLearner = (member: QuorumMember) =>
+    member.isLearner ? member.name !== "" || mayJoinTogether : isStandby || isUp(member);
   if (action.kind === "add-learner" && !isTaken && store.members.every(allowsLearner)) {
     store.members = [
       ...store.members,

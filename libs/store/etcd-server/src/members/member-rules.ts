@@ -21,7 +21,7 @@ export interface ClusterView {
 
 /** More learners would slow the leader, which replicates everything to each of them. */
 const learnersMax = 1;
-/** The limit for a request that expects standbys. Those have caught up, so the leader sends one snapshot at a time. */
+/** The limit for a request that expects standbys. Those have caught up, so the leader sends them no snapshot. */
 const learnersWithStandbysMax = 4;
 /** A learner may be promoted once it has this fraction of the leader's log. */
 const readyLearnerShare = 0.9;
@@ -61,7 +61,10 @@ export function checkAdd(
   if (sharesUrl(view.members, member)) fail("peerUrlsExist");
   if (view.isRemoved(member.id) || view.members.some(({ id }) => id === member.id)) fail("memberExists");
   const learners = view.members.filter(({ isLearner }) => isLearner);
-  const limit = besideStandbys && learners.every(isStarted) ? learnersWithStandbysMax : learnersMax;
+  // A single voter tolerates no failure until it has two more, so those may join together.
+  const joiningMax = voters.length === 1 ? 2 : 1;
+  const mayJoin = learners.filter((learner) => !isStarted(learner)).length < joiningMax;
+  const limit = besideStandbys && mayJoin ? learnersWithStandbysMax : learnersMax;
   if (member.isLearner && learners.length >= limit) fail("tooManyLearners");
 }
 
