@@ -73,6 +73,10 @@ function registerRestore(platform: Platform, snapshot: Command): void {
     new Option("--runtime <runtime>", "container runtime").choices(["docker", "cri", "hollow"]),
     new Option("--advertise-address <ip>", "restore as a server with this address"),
     new Option("--name <name>", "name of that server (default: unchanged, or the host name)"),
+    new Option(
+      "--first-server <ip>",
+      "restore several new servers at once: this one restores the store, and the others join it",
+    ).conflicts(["copy", "newCredentials", "pkiDir"]),
     new Option("--cluster-cidr <cidrs>", "pod network of the source cluster"),
     new Option("--pki-dir <dir>", "import the CAs and the service account key of kubeadm or k3s"),
     new Option(

@@ -20,6 +20,7 @@ import { ContentReview } from "./content-review.ts";
 import { settingsOfCopy } from "./copy/copy-configuration.ts";
 import { copyEditors } from "./copy/copy-rows.ts";
 import { installStores, stageStores } from "./install.ts";
+import { joiningTarget, requireSharedKeys, serverToJoin, type FirstServerOptions } from "./joining-server.ts";
 import { memberWithQuorum } from "./live-members.ts";
 import { presentEditors } from "./present/editors.ts";
 import { readOldStore, type OldStore } from "./present/present-state.ts";
@@ -33,7 +34,7 @@ import { localTarget, nextSteps, serverTarget, type Target } from "./target.ts";
 import { validateBundle, type BundleChecks } from "./validate-bundle.ts";
 import { openWorkspace } from "./workspace.ts";
 
-export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, BundleChecks {
+export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, BundleChecks, FirstServerOptions {
   readonly dataDir: string;
   readonly masters?: number;
   readonly workers?: number;
@@ -67,10 +68,12 @@ export async function restoreCluster(
   const given = settingsFromFlags(options, ["name", "advertise-address", "cluster-cidr", "quota-backend-bytes"]);
   await using workspace = await openWorkspace(platform, options.dataDir);
   const found = await requireDataDirectory(options.dataDir, ["local", "server", "empty"], { platform });
+  const firstServer = serverToJoin(found, options);
   await workspace.lockStores();
   const oldStore = found.kind === "empty" ? undefined : await readOldStore(platform, found, workspace.scratch);
   const directory = found.kind === "server" ? withStoreServers(found, oldStore) : found;
-  if (directory.kind === "server") await requireOthersStopped(platform, options.dataDir, directory.spec.servers);
+  if (directory.kind === "server" && firstServer === undefined)
+    await requireOthersStopped(platform, options.dataDir, directory.spec.servers);
   const current = directory.kind === "empty" ? {} : directory.spec.settings;
   const quotaBackendBytes = setting({ ...current, ...given }, "quota-backend-bytes");
   await using snapshot = await progress.step(
@@ -86,6 +89,7 @@ export async function restoreCluster(
   );
   const { attachments, file } = snapshot;
   await validateBundle(attachments, options);
+  requireSharedKeys(options, readManifest(attachments));
   const { settings, files, remove, keyring, ownConfiguration, leftOut } = await configuration(
     platform,
     directory,
@@ -93,6 +97,12 @@ export async function restoreCluster(
     options,
   );
   const target = targetOf(platform, directory, readManifest(attachments), { ...settings, ...given }, options);
+  if (firstServer !== undefined) {
+    const joining = joiningTarget(target, firstServer);
+    signal?.throwIfAborted();
+    const kept = await installStores(platform, workspace, joining, { operation: "restore", files, remove });
+    return `Prepared ${workspace.root} to join ${firstServer}, which restores the store.\n${nextSteps(joining, options.dataDir, kept)}`;
+  }
   const encryption = await encryptionConfiguration(platform, ownConfiguration, attachments, current, keyring);
   const facts = { directory, oldStore, snapshot, keyring, ownConfiguration };
   const editors =

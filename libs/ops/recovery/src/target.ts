@@ -93,7 +93,7 @@ export function nextSteps(
         `Without systemd, run \`triarch server${flags}\`.`
       : `Start it with \`triarch ${startCommand}${flags}\`.`,
   ];
-  if (spec !== undefined && "role" in spec && !isCopy) {
+  if (spec !== undefined && "role" in spec && spec.store !== undefined && !isCopy) {
     lines.push(
       spec.formerServers?.length
         ? "The other servers rejoin by themselves when they reach it, and keep their old stores aside."

@@ -1,7 +1,7 @@
 // The procedures of the recovery runbook.
 import { latestOf, withCopy } from "../checks/copy.ts";
 import { awaitClaim, fetchBackups } from "../site/backups.ts";
-import { patienceSeconds } from "../site/host.ts";
+import { patienceSeconds, type Host } from "../site/host.ts";
 import type { Model, Site } from "../site/site.ts";
 import type { Claim } from "../site/status.ts";
 import { expect } from "../violation.ts";
@@ -10,6 +10,8 @@ import { command, serverRoles, type Context } from "./step-kind.ts";
 
 /** The manual's 2 s, with a margin for a busy machine. */
 const lagSecondsMax = 5;
+/** By then the rebuilt cluster has written backups of its own. */
+const lateSeconds = 40;
 const wholeCluster = ["machines", "members", "backups", "objects"] as const;
 
 export const restores = {
@@ -68,7 +70,6 @@ export const restores = {
   rebuild: command({
     choices: {},
     uses: [...wholeCluster, "revocations"],
-    weight: 2,
     async run(_parameters, context) {
       const { site, operate } = context;
       const claim = await awaitClaim(site);
@@ -79,16 +80,42 @@ export const restores = {
         async () => {
           const first = await site.newHost("s", "server");
           const source = await fetchBackups(site, first, claim);
-          site.hosts.add(first);
-          site.removed.clear();
-          for (const host of lost) site.hosts.delete(host);
-          for (const host of lost) await host.machine.destroy();
-          const identity = [`--name=${first.name}`, `--advertise-address=${first.machine.address}`];
-          await operate(first, "snapshot", "restore", ...source, "--latest", ...identity);
+          await replaceServers(site, lost, [first]);
+          await operate(first, "snapshot", "restore", ...source, "--latest", ...identityFlags(first));
           await first.start(...site.serverFlags);
           await site.agent.stop();
           site.agent.launch("--join", first.url);
           await Promise.all([site.join("server"), site.join("server")]);
+        },
+      );
+    },
+  }),
+
+  "rebuild-at-once": command({
+    choices: { late: ["none", "first", "last"] },
+    uses: [...wholeCluster, "revocations"],
+    async run({ late }, context) {
+      const { site, operate } = context;
+      const claim = await awaitClaim(site);
+      const lost = [...site.servers, ...site.removed];
+      await duringOutage(
+        context,
+        () => Promise.all(lost.map((server) => server.inject({ kind: "power-cut" }))),
+        async () => {
+          const newServer = () => site.newHost("s", "server");
+          const hosts = [await newServer(), await newServer(), await newServer()] as const;
+          const [first, , last] = hosts;
+          const sources = await Promise.all(hosts.map((host) => fetchBackups(site, host, claim)));
+          await replaceServers(site, lost, hosts);
+          const restore = async (host: Host, i: number): Promise<void> => {
+            if (host === { first, last, none: undefined }[late]) await site.time.sleep(lateSeconds);
+            const flags = [...identityFlags(host), `--first-server=${first.machine.address}`];
+            await operate(host, "snapshot", "restore", ...(sources[i] ?? []), "--latest", ...flags);
+            await host.start(...site.serverFlags);
+          };
+          await Promise.all(hosts.map(restore));
+          await site.agent.stop();
+          site.agent.launch("--join", first.url);
         },
       );
     },
@@ -137,6 +164,17 @@ async function duringOutage(
   site.model.writes.doubtAfter(safeUntil);
   await site.time.within(0, "no dead end", procedure);
   writer.start();
+}
+
+async function replaceServers(site: Site, lost: readonly Host[], successors: readonly Host[]): Promise<void> {
+  for (const host of successors) site.hosts.add(host);
+  site.removed.clear();
+  for (const host of lost) site.hosts.delete(host);
+  for (const host of lost) await host.machine.destroy();
+}
+
+function identityFlags({ name, machine }: Host): readonly string[] {
+  return [`--name=${name}`, `--advertise-address=${machine.address}`];
 }
 
 function checkpointsIn({ model }: Site, { sinceMs }: Claim): Model["checkpoints"] {
