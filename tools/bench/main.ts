@@ -21,6 +21,8 @@
 //   member-start   a killed member's start with 100,000 and 1,000,000 keys (--only KEYS), beside etcd
 //   large-cluster  takeover and an API server's restart with 1,000 hollow nodes (--only NODES) and ten pods on each
 //   restore      snapshot file to serving API with 100,000 and 1,000,000 objects (--only OBJECTS), beside etcd and kube-apiserver
+//   rebuild      three installed servers from a backup of 2,000 objects (--only OBJECTS), beside --baseline DIR
+//   start        the installed `triarch api`, `--version`, `completion` and `status`, beside --baseline DIR
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
 //   memory       a master's resident memory per stored byte, after writing and after a restart
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
@@ -60,6 +62,8 @@ import { benchBackup } from "./restore/bench-backup.ts";
 import { benchMemory } from "./restore/bench-memory.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
 import { benchScheduler } from "./scheduler/bench-scheduler.ts";
+import { benchRebuild } from "./start/bench-rebuild.ts";
+import { benchStart } from "./start/bench-start.ts";
 import { benchVirtualIp } from "./virtual-ip.ts";
 
 const { values, positionals } = parseArgs({
@@ -111,6 +115,8 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   console: () => benchConsole(options),
   etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
+  start: () => benchStart({ ...options, baseline: values.baseline }),
+  rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
   proxy: () => benchProxy(options),
   published: () => measurePublished(positionals.slice(1)),
   raft: () => benchRaft(options),
