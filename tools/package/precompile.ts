@@ -52,7 +52,7 @@ export async function precompile(prefix: string): Promise<void> {
       run("snapshot save backup --bundle --key-file key --data-dir a");
     },
   );
-  run("completion bash");
+  run("--help");
   run(`snapshot restore backup --key-file key ${host} --data-dir b`);
   await serve(`api --port ${await freePort()} --token ${crypto.randomUUID()} --data-dir c`, "kubeconfig is");
   for (const folder of globSync(join(cache, "*/chunks")))

@@ -40,6 +40,7 @@ export function stage(prefix: string, architecture: Architecture): void {
   for (const [shell, file] of Object.entries(completionFiles)) {
     mkdirSync(dirname(join(prefix, file)), { recursive: true });
     writeFileSync(join(prefix, file), execFileSync(process.execPath, [join(top, "dist/cli.js"), "completion", shell]));
+    copy(join(prefix, file), join(home, "completions", shell));
   }
   execFileSync("chmod", ["-R", "u+w,go-w,a+rX", prefix]);
 }

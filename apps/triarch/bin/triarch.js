@@ -22,12 +22,16 @@ function hideExperimentalWarnings() {
 }
 
 async function runCommandLine() {
+  const freshness = new URL("tools/build/freshness.js", top);
+  const isCheckout = existsSync(freshness);
+  // The version needs none of the bundle. In a checkout, this command is also used to rebuild it.
+  if (!isCheckout && process.argv.length === 3 && process.argv[2] === "--version")
+    return console.log(require("../../../package.json").version);
   hideExperimentalWarnings();
   // Child processes inherit the variable. A folder that cannot be written only disables the cache.
   process.env.NODE_COMPILE_CACHE ??= join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "triarch");
   module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
-  const freshness = new URL("tools/build/freshness.js", top);
-  if (existsSync(freshness)) {
+  if (isCheckout) {
     if (process.env.TRIARCH_FROM_SOURCE === "1") return import("../src/main.ts");
     (await import(freshness)).ensureBuilt();
   }
