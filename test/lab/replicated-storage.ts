@@ -130,7 +130,10 @@ export class Journal {
     const node = await this.#hosts[0]!.kubectl("get", "pod", "journal-0", "-o", "jsonpath={.spec.nodeName}");
     const lost = this.#hosts.find(({ name }) => name === node)!;
     const via = this.#hosts.find((host) => host !== lost)!;
-    const { losses } = JSON.parse(await via.triarch("forecast", "-o", "json")) as Forecast;
+    const report = await until("a cluster that tolerates a loss", patienceMs, () =>
+      via.triarch("forecast", "-o", "json"),
+    );
+    const { losses } = JSON.parse(report) as Forecast;
     const outage = await this.#load.through(
       async (id) => (await this.#request(via, `cgi-bin/append?${id}`, 3))?.match(/synced on \S+/)?.[0],
       () => lost.machine.unplug({ keepsCarrier }),

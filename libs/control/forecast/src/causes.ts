@@ -5,8 +5,16 @@ const rehearse = "rehearse it with `triarch drill run machine-loss`";
 const texts = {
   oneReplica: ["it has one ready replica", "if it keeps no state, run a second replica on another node"],
   oneInstance: [
-    "it is one stateful instance, and must recover from a crash by itself",
+    "it is one stateful instance",
     "use the application's own replication, with a volume for each member; do not just scale it, since two writers can corrupt a volume",
+  ],
+  recovery: [
+    "it finds its volume as after a power cut, and a stale lock, a torn write or a long replay can keep it down",
+    `make sure that it starts after a crash without help, and ${rehearse}`,
+  ],
+  race: [
+    "it depends on which successor the scheduler gets first",
+    "give it a higher priority than the pods that move with it",
   ],
   sharedClaim: [
     "its replicas share a claim that allows one node",

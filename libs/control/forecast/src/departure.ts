@@ -72,7 +72,7 @@ function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fat
   if (ownerless !== undefined) return { ...ownerless, causes: [...ownerless.causes, ...local] };
   if (mobility === "local")
     return { outcome: "waits", causes: [...local, ...(loss.keepsQuorum ? leftData(cluster, pod, node) : [])] };
-  if (!loss.keepsQuorum) return stuck("waits", "noQuorum");
+  if (!loss.keepsQuorum) return stuck("waits", "noQuorum", silentServers(cluster));
   const eviction = planTaintEviction(pod, node, 0, 0);
   if (eviction.kind === "stay") return stuck("waits", "toleration");
   const taintedMs = loss.taintedAfterMs(node);
@@ -104,6 +104,11 @@ export function withoutSuccessor(cluster: IndexedState, pod: Pod): Fate | undefi
   const owner = cluster.ownerOf(pod);
   if (owner === undefined) return stuck("unknown", "operator", `the controller of its ${kind}`);
   return (owner.spec?.template?.spec?.nodeName ?? "") === "" ? undefined : stuck("waits", "pinned");
+}
+
+function silentServers({ state }: IndexedState): string | undefined {
+  const names = state.servers.filter(({ isVoter, isUp }) => isVoter && !isUp).map(({ name }) => name);
+  return names.length === 0 ? undefined : `there is already no response from ${names.join(", ")}`;
 }
 
 function holdsAttachment({ volumeOf, listers }: IndexedState, pod: Pod): boolean {

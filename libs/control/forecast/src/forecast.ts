@@ -2,7 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { isFencedInPlace, mobilityOf } from "@triarch/failover";
 import { isBeingDeleted, nameOf } from "@triarch/reconcile";
-import { stuck } from "./causes.ts";
+import { cause, stuck } from "./causes.ts";
 import { IndexedState, type ClusterState } from "./cluster-state.ts";
 import { departureOf } from "./departure.ts";
 import { Dependencies } from "./dependencies.ts";
@@ -40,10 +40,7 @@ export function forecast(
       .map((fates) => afterFileServers(afterAdmission(fates, webhooks), loss, servers));
     const worst = new Map<Workload, WorkloadForecast>();
     for (const workload of workloads) {
-      const result = trials
-        .flatMap((fates) => outcomeOf(cluster, workload, fates) ?? [])
-        .sort(byOutcome)
-        .at(-1);
+      const result = worstOf(trials.flatMap((fates) => outcomeOf(cluster, workload, fates) ?? []));
       if (result !== undefined) worst.set(workload, result);
     }
     return {
@@ -62,6 +59,12 @@ export function forecast(
     shown.flatMap(({ pods }) => pods),
   );
   return { workloads: shown.map(({ id }) => id), losses, drivers };
+}
+
+function worstOf(results: readonly WorkloadForecast[]): WorkloadForecast | undefined {
+  const worst = results.toSorted(byOutcome).at(-1);
+  if (worst === undefined || results.every(({ outcome }) => outcome === worst.outcome)) return worst;
+  return { ...worst, causes: [...worst.causes, cause("race")] };
 }
 
 function workloadsOf(cluster: IndexedState): readonly Workload[] {

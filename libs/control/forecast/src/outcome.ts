@@ -90,7 +90,8 @@ function withoutSurvivors(cluster: IndexedState, { id, pods }: Workload, own: re
   const result = results.sort(byOutcome).at(id.kind === "StatefulSet" ? -1 : 0) ?? { outcome: "unknown", causes: [] };
   // More replicas would need the same file server.
   if (result.causes[0]?.code === "fileServer") return result;
-  const causes = [...result.causes, exposureOf(cluster, pods.filter(isServing))];
+  const recovery = result.outcome === "moves" && pods.some(keepsFiles) ? [cause("recovery")] : [];
+  const causes = [...result.causes, ...recovery, exposureOf(cluster, pods.filter(isServing))];
   if (id.kind !== "StatefulSet" || own.length === 1) return { ...result, causes };
   return {
     outcome: result.outcome === "moves" ? "unknown" : result.outcome,
@@ -105,11 +106,12 @@ function exposureOf({ volumeOf }: IndexedState, serving: readonly Pod[]): Cause 
     const isShared = exclusiveClaims(first, volumeOf).some((claim) => claimsOf(second).includes(claim));
     return cause(isShared ? "sharedClaim" : "colocated");
   }
-  const hasVolume = first.spec?.volumes?.some(
-    ({ persistentVolumeClaim, nfs, csi }) => persistentVolumeClaim ?? nfs ?? csi,
-  );
-  const hasState = hasVolume === true || ["local", "fenced"].includes(mobilityOf(first, volumeOf));
+  const hasState = keepsFiles(first) || ["local", "fenced"].includes(mobilityOf(first, volumeOf));
   return cause(hasState ? "oneInstance" : "oneReplica");
+}
+
+function keepsFiles({ spec }: Pod): boolean {
+  return (spec?.volumes ?? []).some(({ persistentVolumeClaim, nfs, csi }) => persistentVolumeClaim ?? nfs ?? csi);
 }
 
 function orderedRestart(cluster: IndexedState, lost: readonly Pod[]): readonly Cause[] {

@@ -54,10 +54,11 @@ export function lossTitle({ kind, name }: LossForecast): string {
   return kind === "servers" ? "all servers" : `${kind} ${name}`;
 }
 
-export function outcomeText({ outcome, seconds }: WorkloadForecast): string {
+export function outcomeText({ outcome, seconds, causes }: WorkloadForecast): string {
+  const mustRecover = causes.some(({ code }) => code === "recovery");
   const texts = {
     serves: "keeps serving",
-    moves: `down for up to ${seconds} s`,
+    moves: `down for up to ${seconds} s${mustRecover ? ", plus its recovery" : ""}`,
     unknown: "cannot be known",
     waits: "waits for the machine",
     unplaceable: "cannot be placed",

@@ -129,8 +129,8 @@ t.test("each kind of workload, with node failover", async (t) => {
     spread: "serves 5",
     agent: "serves 5",
     packed: "moves 25 colocated",
-    attached: "moves 46",
-    onePod: "moves 46",
+    attached: "moves 46 recovery",
+    onePod: "moves 46 recovery",
     db: "moves 46",
     patient: "moves 85 toleration",
     local: "waits localData",
@@ -188,8 +188,8 @@ t.test("the scheduler decides on capacity, affinity, zones of volumes and preemp
     zonal: "unplaceable constraints",
     important: "moves 55",
     victim: "unplaceable preempted noCapacity",
-    first: "unplaceable noCapacity",
-    second: "unplaceable noCapacity",
+    first: "unplaceable noCapacity race",
+    second: "unplaceable noCapacity race",
   });
   state.opaqueSetting = "scheduler-arg";
   t.equal(after("n1")["first"], "unknown setting");
