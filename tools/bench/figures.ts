@@ -5,25 +5,18 @@ export function median(values: readonly number[]): number {
   return sorted[sorted.length >> 1] ?? 0;
 }
 
-/**
- * A 95 % confidence interval of the median, from the sign test, which assumes no distribution.
- *
- * @returns undefined for fewer than six values, whose whole range has a lower confidence
- */
-export function medianInterval(values: readonly number[]): readonly [number, number] | undefined {
-  const sorted = values.toSorted((left, right) => left - right);
-  // The number of values below the true median is binomial. `rank` grows while its lower tail is within 2.5 %.
-  let rank = 0;
-  let probability = 0.5 ** sorted.length;
-  let tail = probability;
-  while (tail <= 0.025 && rank < sorted.length / 2) {
-    rank++;
-    probability *= (sorted.length - rank + 1) / rank;
-    tail += probability;
-  }
-  const low = sorted[rank - 1];
-  const high = sorted[sorted.length - rank];
-  return low === undefined || high === undefined ? undefined : [low, high];
+/** The 97.5th percentile of Student's t distribution, for 1 to 9 degrees of freedom. */
+const studentT = [12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262];
+
+/** The geometric mean of independent ratios, with its 95 % confidence interval if there are at least two. */
+export function ratioInterval(ratios: readonly number[]): { ratio: number; interval?: readonly [number, number] } {
+  const logs = ratios.map(Math.log);
+  const mean = logs.reduce((sum, log) => sum + log, 0) / logs.length;
+  const degrees = logs.length - 1;
+  if (degrees < 1) return { ratio: Math.exp(mean) };
+  const variance = logs.reduce((sum, log) => sum + (log - mean) ** 2, 0) / degrees;
+  const margin = (studentT[degrees - 1] ?? 1.96 + 2.7 / degrees) * Math.sqrt(variance / logs.length);
+  return { ratio: Math.exp(mean), interval: [Math.exp(mean - margin), Math.exp(mean + margin)] };
 }
 
 export function worst(values: readonly number[]): number {

@@ -12,9 +12,10 @@ import { Peer } from "./api/peer.ts";
 import { kubernetesPrograms } from "./controllers/control-planes.ts";
 import { median, progress, short, table } from "./figures.ts";
 import { idlePods, startIdleAgent } from "./idle-agent.ts";
+import { startInstalledServers } from "./idle-installed.ts";
 import { freeBasePort, startMasters } from "./masters.ts";
 import type { Outcome } from "./outcome.ts";
-import { contextSwitches, cpuMs, proportionalBytes, writtenBytes } from "./processes.ts";
+import { childrenCpuMs, contextSwitches, cpuMs, proportionalBytes, writtenBytes } from "./processes.ts";
 
 /** Process ids by the name of their row. */
 type Groups = ReadonlyMap<string, readonly number[]>;
@@ -25,7 +26,7 @@ const settleMs = 60_000;
 /** The kernel writes dirty pages back every 30 s, and counts a page again only after that. */
 const roundMs = 30_000;
 const columns = [
-  { title: "CPU, ms/s", read: cpuMs, perMs: 1_000 },
+  { title: "CPU, ms/s", read: async (pid: number) => (await cpuMs(pid)) + (await childrenCpuMs(pid)), perMs: 1_000 },
   { title: "wake-ups/s", read: contextSwitches, perMs: 1_000 },
   { title: "written, MB/min", read: writtenBytes, perMs: 60_000 / 1e6 },
   { title: "PSS, MiB", read: async (pid: number) => (await proportionalBytes(pid)) / 2 ** 20, perMs: undefined },
@@ -36,12 +37,8 @@ export async function benchIdle(options: {
   readonly only: string | undefined;
 }): Promise<Outcome> {
   const { rounds, only } = options;
-  if (only !== undefined && only !== "agent") throw new Error("--only must be agent");
   await using resources = new AsyncDisposableStack();
-  const sides: Readonly<Record<string, Groups>> =
-    only === "agent"
-      ? { [`agent with ${idlePods} pods`]: await startIdleAgent(resources) }
-      : { triarch: await startTriarch(resources), Kubernetes: await startKubernetes(resources) };
+  const sides = await startSides(resources, only);
   const groups = new Map(
     Object.entries(sides).flatMap(([side, parts]) => {
       const named = [...parts].map(([name, pids]) => [`  ${name}`, pids] as const);
@@ -74,6 +71,13 @@ export async function benchIdle(options: {
     [...medians].map(([name, usage]) => [name, ...usage.map(short)]),
   );
   return { text, measures, peers: groups.has("Kubernetes") ? kubernetesPrograms({ withScheduler: true }) : [] };
+}
+
+async function startSides(resources: AsyncDisposableStack, only: string | undefined): Promise<Record<string, Groups>> {
+  if (only === "agent") return { [`agent with ${idlePods} pods`]: await startIdleAgent(resources) };
+  if (only === "installed") return { "installed servers": await startInstalledServers(resources) };
+  if (only !== undefined) throw new Error("--only must be agent or installed");
+  return { triarch: await startTriarch(resources), Kubernetes: await startKubernetes(resources) };
 }
 
 /** Counters become rates over one round. */

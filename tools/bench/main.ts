@@ -17,7 +17,9 @@
 //   forecast      that command with 10 and 100 hollow nodes (--only NODES) and 30 pods on each
 //   virtual-ip    server-loss of the virtual IP's holder among three installed servers, seen through that address
 //   footprint  start time and idle memory of the default cluster, beside the checkout named by --baseline DIR
-//   regression  API and store throughput beside the checkout named by --baseline DIR
+//   regression  CPU for fixed work, of this checkout or --checkout DIR beside --baseline DIR. --only takes a list; the default
+//               is rest,start,get,create,lease,informer, and there are also installed-rest,lone-create,store-get,store-put.
+//               --plant PERCENT gives the checkout that many more requests than are counted
 //   member-start   a killed member's start with 100,000 and 1,000,000 keys (--only KEYS), beside etcd
 //   large-cluster  takeover and an API server's restart with 1,000 hollow nodes (--only NODES) and ten pods on each
 //   restore      snapshot file to serving API with 100,000 and 1,000,000 objects (--only OBJECTS), beside etcd and kube-apiserver
@@ -30,7 +32,7 @@
 //   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
 //   envtest      start and stop of envtest's control plane, beside kube-apiserver and etcd from the PATH or conda-forge
 //   idle         CPU, wake-ups, disk writes and memory at rest, beside Kubernetes and etcd if on the PATH; 30 s a round;
-//                with --only agent, those of an agent with 30 pods on Docker
+//                with --only agent, those of an agent with 30 pods on Docker; with --only installed, of the install guide's cluster
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 // --save adds the values of the rounds to a file in results/, which keeps the last three runs of the same command.
 import { parseArgs } from "node:util";
@@ -57,7 +59,7 @@ import type { Invocation } from "./publish/saved-runs.ts";
 import { benchRaft } from "./raft/bench-raft.ts";
 import { benchLargeCluster } from "./recovery/large-cluster.ts";
 import { benchMemberStart } from "./recovery/member-start.ts";
-import { benchRegression } from "./regression.ts";
+import { benchRegression } from "./regression/bench-regression.ts";
 import { benchBackup } from "./restore/bench-backup.ts";
 import { benchMemory } from "./restore/bench-memory.ts";
 import { benchRestore } from "./restore/bench-restore.ts";
@@ -73,6 +75,8 @@ const { values, positionals } = parseArgs({
     seconds: { type: "string" },
     only: { type: "string" },
     baseline: { type: "string" },
+    checkout: { type: "string" },
+    plant: { type: "string", default: "0" },
     faults: { type: "string", default: "1" },
     busy: { type: "string", default: "30" },
     json: { type: "boolean", default: false },
@@ -120,7 +124,13 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   proxy: () => benchProxy(options),
   published: () => measurePublished(positionals.slice(1)),
   raft: () => benchRaft(options),
-  regression: () => benchRegression({ ...options, baseline: values.baseline }),
+  regression: () =>
+    benchRegression({
+      ...options,
+      baseline: values.baseline,
+      checkout: values.checkout,
+      plantedPercent: positive("--plant", values.plant),
+    }),
 };
 
 const [name = ""] = positionals;

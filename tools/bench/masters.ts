@@ -8,7 +8,7 @@ import { Client } from "undici";
 import { parse } from "yaml";
 import type { LoadTls } from "./etcd/grpc-load.ts";
 
-const thisCheckout = join(import.meta.dirname, "../..");
+export const thisCheckout = join(import.meta.dirname, "../..");
 
 export interface MasterCluster {
   readonly dataDir: string;

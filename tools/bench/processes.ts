@@ -1,4 +1,5 @@
 // Reads the resource usage of processes from /proc.
+import { readFileSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 
 /** CPU time so far by thread name, in milliseconds. Threads that have exited are not included. */
@@ -6,24 +7,36 @@ export type ThreadCpu = ReadonlyMap<string, number>;
 
 export async function threadCpuMs(pid: number): Promise<ThreadCpu> {
   const sums = new Map<string, number>();
-  for (const thread of await readdir(`/proc/${pid}/task`)) {
-    const folder = `/proc/${pid}/task/${thread}`;
-    try {
-      const name = (await readFile(`${folder}/comm`, "utf8")).trim();
-      const [onCpuNs = "0"] = (await readFile(`${folder}/schedstat`, "utf8")).split(" ");
-      sums.set(name, (sums.get(name) ?? 0) + Number(onCpuNs) / 1e6);
-    } catch {
-      // The thread has exited in the meantime.
-    }
-  }
+  for (const thread of await threadsOf(pid)) sums.set(thread.name, (sums.get(thread.name) ?? 0) + thread.cpuMs);
   return sums;
 }
 
+/** The live threads, with the time that the scheduler has counted for each. */
+export async function threadsOf(pid: number): Promise<{ id: string; name: string; cpuMs: number }[]> {
+  return (await readdir(`/proc/${pid}/task`)).flatMap((id) => {
+    const read = (file: string): string => readFileSync(`/proc/${pid}/task/${id}/${file}`, "utf8");
+    try {
+      return [{ id, name: read("comm").trim(), cpuMs: Number(read("schedstat").split(" ")[0]) / 1e6 }];
+    } catch {
+      return []; // The thread has exited in the meantime.
+    }
+  });
+}
+
 /** User and system time of all threads so far, including those that have exited. The resolution is 10 ms. */
-export async function cpuMs(pid: number): Promise<number> {
+export function cpuMs(pid: number): Promise<number> {
+  return userAndSystemMs(pid, 11);
+}
+
+/** The same for the child processes that have exited. */
+export function childrenCpuMs(pid: number): Promise<number> {
+  return userAndSystemMs(pid, 13);
+}
+
+async function userAndSystemMs(pid: number, userField: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * 10;
+  return (Number(fields[userField]) + Number(fields[userField + 1])) * 10;
 }
 
 export async function residentBytes(pid: number): Promise<number> {

@@ -62,6 +62,10 @@ export class ApiFixture {
     return { status: response.statusCode, text: await response.body.text() };
   }
 
+  async isReady(master: number): Promise<boolean> {
+    return (await this.#exchange("GET", "/readyz", undefined, master).catch(() => undefined))?.status === 200;
+  }
+
   /** Polls `path` until it responds with `status`. @returns the parsed response body */
   async until(path: string, status: number, master = 0): Promise<unknown> {
     const giveUpMs = performance.now() + settleTimeoutMs;

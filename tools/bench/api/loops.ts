@@ -151,7 +151,7 @@ interface Round {
 }
 
 /** Creates the objects that a loop reads. */
-export async function fillFor(fixture: Pick<ApiFixture, "load">, { held }: LoopCase): Promise<void> {
+async function fillFor(fixture: Pick<ApiFixture, "load">, { held }: LoopCase): Promise<void> {
   if (held !== undefined) await fill(fixture, createMap, held);
 }
 
@@ -167,7 +167,7 @@ export function fill(
 }
 
 /** A single connection uses a different master in each round, because followers forward to the leader. */
-export function orderOf(
+function orderOf(
   fixture: ApiFixture,
   { request, connections, held }: LoopCase,
   { round, durationMs }: { readonly round: number; readonly durationMs: number },
@@ -215,7 +215,7 @@ function besidePeer(of: LoopCase["of"], done: readonly Round[]): Figure["beside"
   };
 }
 
-export const ratePerSecond = ({ count, elapsedMs }: LoopResult): number => (count * 1_000) / elapsedMs;
+const ratePerSecond = ({ count, elapsedMs }: LoopResult): number => (count * 1_000) / elapsedMs;
 
 const difference = (before: CpuUse, after: CpuUse): CpuUse => ({
   api: after.api - before.api,
