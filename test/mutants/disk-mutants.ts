@@ -80,9 +80,8 @@ const driver: readonly Mutant[] = [
     edits: [
       {
         file: `${node}/driver.ts`,
-        search:
-          "const durableIndex = Math.min(this.#options.stateMachine.durableIndex(), this.#applier.applied.index);",
-        replacement: "const durableIndex = this.#applier.applied.index;",
+        search: "return Math.min(this.#options.stateMachine.durableIndex(), this.#applier.applied.index);",
+        replacement: "return this.#applier.applied.index;",
       },
     ],
     catcher: { kind: "simulation", seeds: 20 },

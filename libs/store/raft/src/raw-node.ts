@@ -75,6 +75,16 @@ export class RawNode {
     return this.#raft.log.lastIndex();
   }
 
+  /** How many of the next ticks only advance counters, unless another input comes first. */
+  get quietTicks(): number {
+    const { role, config, electionElapsed, heartbeatElapsed, randomizedElectionTicks } = this.#raft;
+    const untilEffect =
+      role === "leader"
+        ? Math.min(config.heartbeatTicks - heartbeatElapsed, config.electionTicks - electionElapsed)
+        : randomizedElectionTicks - electionElapsed;
+    return Math.max(0, untilEffect - 1);
+  }
+
   /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft);
@@ -121,9 +131,12 @@ export class RawNode {
   }
 
   hasReady(): boolean {
+    return this.#raft.messages.length > 0 || this.#hasMoreThanMessages();
+  }
+
+  #hasMoreThanMessages(): boolean {
     const raft = this.#raft;
     return (
-      raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
       raft.readStates.length > 0 ||
       raft.log.unstable.hasNextEntries ||
@@ -189,6 +202,15 @@ export class RawNode {
     const heartbeats = raft.messages.filter(isHeartbeat);
     if (heartbeats.length > 0) raft.messages = raft.messages.filter((message) => !isHeartbeat(message));
     return heartbeats;
+  }
+
+  /** Returns the heartbeats and heartbeat responses if the next `Ready` would hold nothing else, which saves it. */
+  takeLoneHeartbeats(): readonly Message[] {
+    const { messages } = this.#raft;
+    if (messages.length === 0 || this.#readyOutstanding || !messages.every(isHeartbeat)) return [];
+    if (this.#hasMoreThanMessages()) return [];
+    this.#raft.messages = [];
+    return messages;
   }
 
   /**

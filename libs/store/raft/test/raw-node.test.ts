@@ -279,3 +279,38 @@ t.test("applied entries count as committed after a restart", (t) => {
   t.notOk(member.raft.hasReady());
   t.end();
 });
+
+t.test("no quiet tick causes work, on a leader or a follower that is cut off", async (t) => {
+  for (const id of [1n, 2n]) {
+    const { raft } = elected(3, { heartbeatTicks: 3, checkQuorum: true, preVote: true }).member(id);
+    let quiet = 0;
+    for (let wakeUp = 0; wakeUp < 12; wakeUp++) {
+      for (let left = raft.quietTicks; left > 0; left--, quiet++) raft.tick();
+      t.notOk(raft.hasReady());
+      raft.tick();
+      for (; raft.hasReady(); raft.advance()) raft.ready();
+    }
+    t.ok(quiet > 12);
+    t.equal(raft.status().role, "preCandidate");
+  }
+});
+
+t.test("heartbeats need no Ready only while there is nothing else to do", async (t) => {
+  const leader = elected(3).member(1n).raft;
+  leader.tick();
+  t.equal(leader.takeLoneHeartbeats().length, 2);
+  t.notOk(leader.hasReady());
+  leader.tick();
+  leader.propose(utf8("x"));
+  t.same(leader.takeLoneHeartbeats(), []);
+
+  const follower = new Cluster(3).member(2n).raft;
+  const heartbeat = makeMessage("MsgHeartbeat", { from: 1n, to: 2n, term: 7 });
+  follower.step(heartbeat);
+  t.same(follower.takeLoneHeartbeats(), [], "its term has changed");
+  follower.ready();
+  follower.step(heartbeat);
+  t.same(follower.takeLoneHeartbeats(), [], "its term is not on disk");
+  follower.advance();
+  t.match(follower.takeLoneHeartbeats(), [{ type: "MsgHeartbeatResp" }]);
+});

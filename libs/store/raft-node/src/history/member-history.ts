@@ -122,6 +122,7 @@ export class MemberHistory {
 
   /** Call periodically. */
   saveIfDue(): void {
+    if (this.#unsaved === "nothing") return;
     const isOld = this.#options.clock.monotonicMs() - this.#savedAtMs >= saveIntervalMs;
     if (this.#unsaved === "news" || (this.#unsaved === "indexes" && isOld))
       this.#saving ??= this.#save().finally(() => (this.#saving = undefined));

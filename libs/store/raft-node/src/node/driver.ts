@@ -6,7 +6,7 @@
  * Any disk or state machine failure is fatal: the node stops communicating and calls `onFatal`.
  */
 import { assert } from "@triarch/base";
-import type { Clock, Timer, Timers } from "@triarch/base";
+import type { Clock, Timers } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { ConfChange, ConfState, MemberId, Message, RawNode, Ready, Role } from "@triarch/raft";
 import { silentLogger } from "@triarch/telemetry";
@@ -16,7 +16,7 @@ import { defaultLimits, defaultTiming } from "../limits.ts";
 import type { ReceivedSnapshot } from "../transport/snapshot-spool.ts";
 import type { TransportHandlers } from "../transport/transport.ts";
 import { RaftNodeError } from "../types.ts";
-import type { LeaderChange, ProposeOutcome, RaftNode, RaftNodeOptions, RaftTiming } from "../types.ts";
+import type { LeaderChange, ProposeOutcome, RaftNode, RaftNodeOptions } from "../types.ts";
 import type { RaftNodeStatus } from "../types.ts";
 import { Applier } from "./applier.ts";
 import { CommitNotices } from "./commit-notices.ts";
@@ -36,10 +36,10 @@ import { openRawNode } from "./raw-node.ts";
 import { ReadRequests } from "./read-requests.ts";
 import { ReadyWork } from "./ready-work.ts";
 import { RevertGuard } from "./revert-guard.ts";
+import { Ticker } from "./ticker.ts";
 
 export class Driver implements RaftNode {
   readonly #options: RaftNodeOptions;
-  readonly #timing: RaftTiming;
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #holdLogAfterSnapshotMs: number;
@@ -62,8 +62,8 @@ export class Driver implements RaftNode {
   readonly #guard: RevertGuard;
   readonly #contact = new QuorumContact();
   readonly #leaderHandlers = new Set<(change: LeaderChange) => void>();
+  readonly #ticker: Ticker;
 
-  #ticks: Timer | undefined;
   #address = { host: "", port: 0 };
   #state: "running" | "stopped" = "running";
   /** The running work loop, or undefined while idle. */
@@ -83,7 +83,7 @@ export class Driver implements RaftNode {
     this.#history = history;
     const limits = { ...defaultLimits, ...options.limits };
     const tickMs = defaultTiming.tickMs * platform.tickScale;
-    const timing = (this.#timing = { ...defaultTiming, tickMs, ...options.timing });
+    const timing = { ...defaultTiming, tickMs, ...options.timing };
     const clock = (this.#clock = options.clock ?? platform.clock);
     const timers = (this.#timers = options.timers ?? platform.timers);
     this.#holdLogAfterSnapshotMs = limits.holdLogAfterSnapshotMs;
@@ -130,6 +130,13 @@ export class Driver implements RaftNode {
       campaign: () => this.#step(() => this.#raw.campaign()),
     });
     this.#silence = new LeaderSilence(timing, clock);
+    this.#ticker = new Ticker({
+      clock,
+      timers,
+      tickMs: timing.tickMs,
+      quietTicks: () => this.#quietTicks(),
+      onTick: (isQuiet) => this.#tick(isQuiet),
+    });
     const onAbandoned = (error: Error): void => this.#fail(error);
     this.#guard = new RevertGuard({ raw: this.#raw, clock, electionTimeoutMs: retryMs, onAbandoned });
     const exchange = history && this.#guard.exchangeOf(history);
@@ -186,7 +193,7 @@ export class Driver implements RaftNode {
     // A joining member has no configuration yet, only peer addresses.
     if (this.#options.join === true && membersOf(this.#confState).length === 0)
       this.#transport.connect(this.#options.initialMembers.map((member) => member.id));
-    this.#ticks = this.#timers.every(this.#timing.tickMs, () => this.#tick());
+    this.#ticker.start();
     const { voters } = this.#confState;
     if (voters.length === 1 && voters[0] === this.#options.id) this.#raw.campaign();
     this.#schedule();
@@ -235,6 +242,7 @@ export class Driver implements RaftNode {
 
   async transferLeadership(to: MemberId): Promise<void> {
     if (this.#state === "stopped") throw new RaftNodeError("stopped", "the node has stopped");
+    this.#ticker.beforeInput();
     return this.#transfer.to(to);
   }
 
@@ -270,6 +278,7 @@ export class Driver implements RaftNode {
 
   async stop(options: { readonly handOver?: boolean } = {}): Promise<void> {
     if (this.#state === "running" && options.handOver === true) {
+      this.#ticker.beforeInput();
       await this.#transfer.toBestVoter((id) => this.#transport.isConnected(id));
     }
     this.#halt(new RaftNodeError("stopped", "the node has stopped"));
@@ -285,24 +294,43 @@ export class Driver implements RaftNode {
     await this.#log.wal.close();
   }
 
-  #tick(): void {
+  #quietTicks(): number {
+    if (!this.#reads.isEmpty) return 0;
+    return this.#role === "leader" ? this.#raw.quietTicks : Math.min(this.#raw.quietTicks, this.#silence.quietTicks);
+  }
+
+  #tick(isQuiet: boolean): void {
     this.#reads.expire(this.#leader);
     this.#history?.saveIfDue();
     this.#early.tick();
-    this.#step(() => this.#raw.tick());
+    if (isQuiet) this.#raw.tick();
+    else this.#step(() => this.#raw.tick());
     if (this.#silence.tick() && this.#state === "running") this.#election.peerLost(this.#leader);
   }
 
   #step(input: () => void): void {
     if (this.#state === "stopped") return;
     try {
+      this.#ticker.beforeInput();
       input();
+      this.#ticker.afterInput();
+      if (this.#working === undefined && this.#finishAtRest()) return;
     } catch (error) {
       this.#fail(error);
       return;
     }
     this.#early.send();
     this.#schedule();
+  }
+
+  /** Most inputs of an idle cluster cause only heartbeats, which need no turn of the loop. @returns whether that was all */
+  #finishAtRest(): boolean {
+    if (this.#retention.isDue(this.#durableIndex())) return false;
+    const heartbeats = this.#raw.takeLoneHeartbeats();
+    if (heartbeats.length > 0) this.#transport.send(heartbeats, this.#term);
+    if (this.#hasWork()) return false;
+    this.#reportContact();
+    return true;
   }
 
   #receive(messages: readonly Message[]): void {
@@ -345,9 +373,11 @@ export class Driver implements RaftNode {
       do {
         await this.#timers.nextTurn();
         if (this.#state === "stopped") return;
+        this.#ticker.beforeInput();
         this.#flushInputs();
         const { arrived } = this.#readyWork;
         if (this.#raw.hasReady()) await this.#process(this.#raw.ready());
+        this.#ticker.afterInput();
         // The snapshot has either just been installed or been ignored by Raft.
         if (arrived !== undefined) this.#readyWork.release(arrived);
       } while (this.#hasWork());
@@ -365,8 +395,11 @@ export class Driver implements RaftNode {
     this.#early.readyBegins();
     await this.#readyWork.run(ready, this.#term);
     const held = this.#transport.snapshotsOnTheirWay > 0 || this.#clock.monotonicMs() < this.#holdLogUntilMs;
-    const durableIndex = Math.min(this.#options.stateMachine.durableIndex(), this.#applier.applied.index);
-    await this.#retention.work(durableIndex, held);
+    await this.#retention.work(this.#durableIndex(), held);
+  }
+
+  #durableIndex(): number {
+    return Math.min(this.#options.stateMachine.durableIndex(), this.#applier.applied.index);
   }
 
   /** Called when the loop has run out of work, so a member that lags or waits for its disk reports nothing. */
@@ -418,7 +451,7 @@ export class Driver implements RaftNode {
 
   #halt(error: RaftNodeError): void {
     this.#state = "stopped";
-    this.#ticks?.cancel();
+    this.#ticker.stop();
     this.#election.stop();
     this.#notices.finish();
     this.#transfer.stop();

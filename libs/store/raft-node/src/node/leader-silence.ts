@@ -52,6 +52,11 @@ export class LeaderSilence {
     this.#silentTicks = 0;
   }
 
+  /** The ticks that pass before the next heartbeat is late. None of them can raise a suspicion. */
+  get quietTicks(): number {
+    return this.#isFollowing ? Math.max(0, this.#timing.heartbeatTicks - this.#silentTicks) : 0;
+  }
+
   /** @returns whether to suspect the leader now */
   tick(): boolean {
     const { heartbeatTicks, tickMs } = this.#timing;

@@ -75,13 +75,16 @@ export class LogRetention {
     return assertDefined(found, `no configuration is known for index ${index}`).confState;
   }
 
+  isDue(durableIndex: number): boolean {
+    return durableIndex >= this.#storage.snapshot().index + this.#entriesUntilNext();
+  }
+
   /**
    * Compacts the log if that is due. The call is cheap otherwise.
    * @param held whether a snapshot is being sent or was sent recently
    */
   async work(durableIndex: number, held: boolean): Promise<void> {
-    const snapshot = this.#storage.snapshot();
-    if (durableIndex < snapshot.index + this.#entriesUntilNext()) return;
+    if (!this.isDue(durableIndex)) return;
     this.#compactedAtBytes = this.#appendedBytes;
     const { term } = this.#storage.createSnapshot(durableIndex, this.confStateAt(durableIndex), emptyBytes);
     const confState = this.confStateAt(durableIndex);

@@ -44,6 +44,10 @@ export class ReadRequests {
     return this.#waiting.length > 0 && this.#inFlight === undefined;
   }
 
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0 && this.#inFlight === undefined;
+  }
+
   /** @throws RaftNodeError "noLeader" | "timeout" | "stopped" */
   read(): Promise<number> {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
@@ -85,6 +89,7 @@ export class ReadRequests {
 
   /** Call on every tick. */
   expire(leader: MemberId): void {
+    if (this.isEmpty) return;
     const now = this.#clock.monotonicMs();
     if (this.#inFlight !== undefined && now - this.#inFlight.sentMs >= this.#retryMs) this.leaderChanged();
     if (this.#waiting[0] === undefined || this.#waiting[0].deadlineMs > now) return;

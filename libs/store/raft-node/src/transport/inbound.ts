@@ -259,7 +259,8 @@ export class InboundServer {
       else this.#spoolOf(socket).begin(message);
     } else if (type === frameTypes.ping) {
       this.#options.history?.heard(hello.memberId, bytes.subarray(start, end));
-      socket.write(frame(frameTypes.pong, emptyBytes));
+      // No release looks for silence on a bulk connection.
+      if (hello.kind !== "bulk") socket.write(frame(frameTypes.pong, emptyBytes));
     } else if (type === frameTypes.request && hello.kind === "bulk") {
       this.#requestHandlerOf(socket, hello.memberId).receive(bytes.subarray(start, end));
     } else if (type === frameTypes.snapshotChunk && hello.kind === "snapshot") {
