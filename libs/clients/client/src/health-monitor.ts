@@ -1,7 +1,7 @@
 // Failure detection for the client and the TCP balancer. Every master has at most one probe in flight. The longer that
 // probe goes without a response, the more work is moved off the master, starting with what is cheapest to move.
-import type { Clock, Rng } from "@triarch/base";
-import type { Platform, PlatformTimer } from "@triarch/platform";
+import type { Clock, Rng, Timer } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import { Balancer, isHealthy, type Master } from "./balancer.ts";
 import { Congestion } from "./congestion.ts";
 import { Heartbeats, type Subscribe } from "./heartbeats.ts";
@@ -69,7 +69,7 @@ export class HealthMonitor {
   readonly #observations = new Map<Master, Observation>();
   readonly #congestion = new Congestion();
   #slowest = { latencyMs: 0, atMs: 0 };
-  #timer: PlatformTimer | undefined;
+  #timer: Timer | undefined;
   #closed = false;
 
   constructor(platform: Platform, urls: readonly string[], options: HealthMonitorOptions) {
@@ -81,7 +81,7 @@ export class HealthMonitor {
 
   /** Begins periodic probes. Calling it again has no effect. */
   start(): void {
-    if (!this.#closed) this.#timer ??= this.#platform.timers.every(this.#probeIntervalMs, () => this.#round()).unref();
+    if (!this.#closed) this.#timer ??= this.#platform.timers.poll(this.#probeIntervalMs, () => this.#round());
   }
 
   /** Registers work in flight on `master`. Call the result when the work has ended. */

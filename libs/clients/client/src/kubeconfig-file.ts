@@ -1,6 +1,6 @@
 // Follows a kubeconfig on disk, so that a running process picks up new masters, certificates and tokens.
-import { serialQueue } from "@triarch/base";
-import type { Platform, PlatformTimer } from "@triarch/platform";
+import { serialQueue, type Timer } from "@triarch/base";
+import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { readKubeconfig } from "./kubeconfig.ts";
@@ -17,7 +17,7 @@ export class KubeconfigFile {
   #applied = "";
   readonly #serially = serialQueue();
   #onChange: ((access: ClusterAccess) => void) | undefined;
-  #timer: PlatformTimer | undefined;
+  #timer: Timer | undefined;
 
   constructor(platform: Platform, file: string) {
     this.#platform = platform;
@@ -34,14 +34,12 @@ export class KubeconfigFile {
   /** Calls `onChange` after each valid change. An invalid or half-written state is logged and skipped. */
   follow(onChange: (access: ClusterAccess) => void, logger: Logger | undefined): void {
     this.#onChange = onChange;
-    this.#timer = this.#platform.timers
-      .every(pollIntervalMs, () => {
-        if ([...this.#versions].every(([path, version]) => versionOf(this.#platform, path) === version)) return;
-        this.reload().catch((error: unknown) =>
-          logger?.warn({ file: this.#file, error: String(error) }, "kubeconfig not reloaded; keeping the previous one"),
-        );
-      })
-      .unref();
+    this.#timer = this.#platform.timers.poll(pollIntervalMs, () => {
+      if ([...this.#versions].every(([path, version]) => versionOf(this.#platform, path) === version)) return;
+      this.reload().catch((error: unknown) =>
+        logger?.warn({ file: this.#file, error: String(error) }, "kubeconfig not reloaded; keeping the previous one"),
+      );
+    });
   }
 
   /** Reads the files now, after any reload that is in progress. */

@@ -94,7 +94,7 @@ export async function startEtcdGrpc(
     limits,
   );
   const port = await listener.listen(options.host, options.port);
-  const expiry = platform.timers.every(expireIntervalMs, () => partial.expire()).unref();
+  const expiry = platform.timers.poll(expireIntervalMs, () => partial.expire());
   return {
     url: `${tls === undefined ? "http" : "https"}://${options.host}:${port}`,
     close: async () => {

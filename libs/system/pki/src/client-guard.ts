@@ -3,7 +3,8 @@
 import type { X509Certificate } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { Server, TLSSocket } from "node:tls";
-import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
+import type { Timer } from "@triarch/base";
+import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { anchorsOf, peerChainOf, reachesAnchor } from "./peer-chain.ts";
 
 /** The parts of a verified client certificate that decide about its revocation. */
@@ -65,7 +66,7 @@ export class ClientGuard {
   readonly #options: ClientGuardOptions;
   /** A certificate is parsed only when something has been revoked. */
   readonly #sockets = new Map<TLSSocket, ClientCertificate | undefined>();
-  readonly #timer: PlatformTimer;
+  readonly #timer: Timer;
   #revoked: ReadonlySet<string> = new Set();
   #fileVersion = "";
   #caPem: string | undefined;
@@ -76,7 +77,7 @@ export class ClientGuard {
     this.#platform = platform;
     this.#options = options;
     this.#poll();
-    this.#timer = platform.timers.every(options.intervalMs ?? 500, () => this.#poll()).unref();
+    this.#timer = platform.timers.poll(options.intervalMs ?? 500, () => this.#poll());
   }
 
   /** @param onRevoked with `keep`, the server itself rejects the requests on a new connection of a revoked client */

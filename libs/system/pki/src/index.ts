@@ -35,6 +35,7 @@ export {
 } from "./certificates.ts";
 export type { CaRequest, CertificateNames, CertificateRequest, CsrInfo, KeyPair, Validity } from "./certificates.ts";
 export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./private-files.ts";
+export { readPolledFile } from "./polled-files.ts";
 export { watchFiles, watchKeyPair } from "./watch-files.ts";
 export type { FileWatcher, WatchOptions } from "./watch-files.ts";
 export { followSecureContext, trustEveryCa } from "./secure-context.ts";

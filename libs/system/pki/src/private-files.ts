@@ -1,6 +1,7 @@
 // Atomic, durable and owner-only files.
 import { dirname, resolve } from "node:path";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { readPolledFile } from "./polled-files.ts";
 
 /** Replaces a file atomically and fsyncs it and its directory. Missing directories are created with mode 0700. */
 export async function writePrivateFile(
@@ -36,7 +37,7 @@ export async function readOptionalFile(
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<string | undefined> {
   try {
-    return await platform.files.readFile(file, "utf8");
+    return await readPolledFile(platform, file);
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
     throw error;

@@ -25,15 +25,21 @@ export function watchFiles(
   options: WatchOptions<readonly Buffer[]>,
   { platform = systemPlatform }: OnPlatform = {},
 ): FileWatcher {
+  const { intervalMs = 1_000 } = options;
   let applied: readonly Buffer[] = [];
   let failures = 0;
   let closed = false;
+  let isPolling = false;
+  /** A second read or a second failure proves nothing if its poll has come early. */
+  let readAtMs = -Infinity;
   let lastVersion = "";
   let settledVersion = "";
   const poll = async (): Promise<void> => {
+    if (isPolling || platform.clock.monotonicMs() - readAtMs < intervalMs / 2) return;
+    isPolling = true;
     try {
       const version = files.map((file) => versionOf(platform, file)).join();
-      if (version === settledVersion) return void timer.refresh();
+      if (version === settledVersion) return;
       const contents = await Promise.all(files.map((file) => platform.files.readFile(file)));
       if (closed) return;
       if (contents.some((content, index) => applied[index]?.equals(content) !== true)) await options.onChange(contents);
@@ -46,10 +52,12 @@ export function watchFiles(
       settledVersion = "";
       failures += 1;
       if (failures === 2) options.onError?.(error);
+    } finally {
+      isPolling = false;
+      if (settledVersion === "") readAtMs = platform.clock.monotonicMs();
     }
-    if (!closed) timer.refresh();
   };
-  const timer = platform.timers.after(options.intervalMs ?? 1_000, () => void poll()).unref();
+  const timer = platform.timers.poll(intervalMs, () => void poll());
   return {
     close: () => {
       closed = true;

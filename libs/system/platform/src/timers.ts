@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { systemTimers, type Timer, type Timers } from "@triarch/base";
+import { systemClock, systemTimers, type Timer, type Timers } from "@triarch/base";
+import { SharedPolls } from "./shared-polls.ts";
 
 export interface PlatformTimer extends Timer, Disposable {
   /** It no longer keeps the thread alive. */
@@ -17,6 +18,11 @@ export interface SleepOptions {
 export interface PlatformTimers extends Timers {
   after(delayMs: number, run: () => void): PlatformTimer;
   every(intervalMs: number, run: () => void): PlatformTimer;
+  /**
+   * As `every`, but a call after the first may come early, to share a wake-up with other polls. So do not count the calls
+   * to measure time. It does not keep the thread alive.
+   */
+  poll(intervalMs: number, run: () => void): Timer;
   /** @throws AbortError, whose cause is the signal's reason */
   sleep(delayMs: number, options?: SleepOptions): Promise<void>;
   /** Aborts with a `TimeoutError`, and does not keep the thread alive. */
@@ -49,9 +55,12 @@ class SystemTimer implements PlatformTimer {
   }
 }
 
+const polls = new SharedPolls(systemClock, (delayMs, run) => new SystemTimer(setTimeout(run, delayMs)).unref());
+
 export const systemPlatformTimers: PlatformTimers = {
   after: (delayMs, run) => new SystemTimer(setTimeout(run, delayMs)),
   every: (intervalMs, run) => new SystemTimer(setInterval(run, intervalMs)),
+  poll: (intervalMs, run) => polls.add(intervalMs, run),
   nextTurn: () => systemTimers.nextTurn(),
   sleep: (delayMs, options) => delay(delayMs, undefined, options),
   timeout: (delayMs) => AbortSignal.timeout(delayMs),

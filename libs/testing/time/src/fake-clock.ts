@@ -67,6 +67,10 @@ export class FakeClock implements Clock, PlatformTimers {
     return this.#timers.every(intervalMs, run);
   }
 
+  poll(intervalMs: number, run: () => void): PlatformTimer {
+    return this.#timers.every(intervalMs, run);
+  }
+
   sleep(delayMs: number, options?: SleepOptions): Promise<void> {
     return this.#timers.sleep(delayMs, options);
   }

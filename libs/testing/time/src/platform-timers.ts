@@ -48,15 +48,17 @@ class SimulatedTimer implements PlatformTimer {
 }
 
 export function platformTimers(source: Source): PlatformTimers {
+  const every = (intervalMs: number, run: () => void): PlatformTimer => {
+    const timer: SimulatedTimer = new SimulatedTimer(source, intervalMs, () => {
+      timer.refresh();
+      run();
+    });
+    return timer;
+  };
   return {
     after: (delayMs, run) => new SimulatedTimer(source, delayMs, run),
-    every(intervalMs, run) {
-      const timer: SimulatedTimer = new SimulatedTimer(source, intervalMs, () => {
-        timer.refresh();
-        run();
-      });
-      return timer;
-    },
+    every,
+    poll: every,
     nextTurn: () => new Promise((resolve) => source.after(0, resolve)),
     sleep: (delayMs, options = {}) => sleep(source, delayMs, options),
     timeout(delayMs) {

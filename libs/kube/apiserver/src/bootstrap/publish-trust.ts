@@ -36,19 +36,23 @@ export function followTrust(
   current: () => Trust,
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
 ): void {
+  if (signal.aborted) return;
   const keyOf = ({ clientCaPem, frontProxy }: Trust): string => `${clientCaPem}${frontProxy?.caPem}`;
   let published = keyOf(current());
+  let isPublishing = false;
   const publish = async (): Promise<void> => {
     const key = keyOf(current());
+    if (isPublishing || key === published) return;
+    isPublishing = true;
     try {
-      if (key !== published) await publishTrust(registry, current());
+      await publishTrust(registry, current());
       published = key;
     } catch (error) {
       logger.warn({ error }, "cannot publish the reloaded CAs; retrying");
     }
-    if (!signal.aborted) timer.refresh();
+    isPublishing = false;
   };
-  const timer = registry.platform.timers.after(followIntervalMs, () => void publish()).unref();
+  const timer = registry.platform.timers.poll(followIntervalMs, () => void publish());
   signal.addEventListener("abort", () => timer.cancel());
 }
 

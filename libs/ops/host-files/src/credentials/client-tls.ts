@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { readPolledFile } from "@triarch/pki";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 
@@ -20,7 +21,7 @@ export async function readTls(
   ca = "ca",
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<ClientTls> {
-  const read = (file: string): Promise<string> => platform.files.readFile(join(paths.pki, file), "utf8");
+  const read = (file: string): Promise<string> => readPolledFile(platform, join(paths.pki, file));
   const [caPem, certificatePem, keyPem] = await Promise.all([
     read(`${ca}.crt`),
     read(`${name}.crt`),

@@ -1,4 +1,4 @@
-import type { Clock } from "@triarch/base";
+import type { Clock, Timer } from "@triarch/base";
 import type { InternalRaftRequestInit } from "@triarch/etcd-proto";
 import { MvccError } from "@triarch/mvcc";
 import type { Platform, PlatformTimer } from "@triarch/platform";
@@ -43,7 +43,7 @@ export interface HousekeepingOptions {
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #sweeper: PlatformTimer;
+  readonly #sweeper: Timer;
   readonly #compactor: PlatformTimer | undefined;
   readonly #stopLeaderWatch: () => void;
   readonly #autoCompactor: AutoCompactor;
@@ -55,7 +55,7 @@ export class Housekeeping {
     const { consensus, clock, autoCompaction } = options;
     this.#stopLeaderWatch = consensus.onLeaderChange(() => this.#followLeadership());
     this.#followLeadership();
-    this.#sweeper = platform.timers.every(options.sweepIntervalMs, () => this.#sweep());
+    this.#sweeper = platform.timers.poll(options.sweepIntervalMs, () => this.#sweep());
     const saved = options.compactionProgress.read(options.state.mvcc.revision);
     this.#autoCompactor = autoCompactor(autoCompaction, clock.monotonicMs(), saved);
     const { pollIntervalMs } = this.#autoCompactor;
