@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import t from "tap";
 import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
-import { Poller, type IdentityCheck, type PollResponse } from "../src/virtual-ip/polling.ts";
+import { Poller, type PollResponse } from "../src/virtual-ip/polling.ts";
 
 t.test("polls share one connection, whose server's identity is checked", async (t) => {
   const validity = { nowMs: Date.now(), validityDays: 1 };
@@ -23,10 +23,19 @@ t.test("polls share one connection, whose server's identity is checked", async (
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.teardown(() => server.close().closeAllConnections());
   const pollerFor = (name: string) => {
-    const check: IdentityCheck = (_host, { subject }) => (subject.CN === name ? undefined : new Error("another name"));
-    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const poller = new Poller(systemPlatform, url, check, async () => ({ ca: ca.certificatePem }));
-    return () => new Promise<PollResponse | undefined>((resolve) => poller.poll(resolve));
+    let result = Promise.withResolvers<PollResponse | undefined>();
+    const poller = new Poller(systemPlatform, {
+      url: `https://127.0.0.1:${(server.address() as AddressInfo).port}/`,
+      streamType: "application/x-stream",
+      checkServerIdentity: (_host, { subject }) => (subject.CN === name ? undefined : new Error("another name")),
+      tls: async () => ({ ca: ca.certificatePem }),
+      onResponse: (response) => result.resolve(response),
+    });
+    return () => {
+      result = Promise.withResolvers();
+      poller.poll();
+      return result.promise;
+    };
   };
   const poll = pollerFor("server");
   for (let i = 0; i < 12; i++) t.strictSame(await poll(), { statusCode: 200, body: "ok" });

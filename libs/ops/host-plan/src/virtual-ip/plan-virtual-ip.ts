@@ -1,4 +1,4 @@
-// Which server holds the virtual IP. The servers poll each other, and each decides for itself. Nothing is stored: the
+// Which server holds the virtual IP. The servers report to each other, and each decides for itself. Nothing is stored: the
 // address is only a route to the API, so two holders for a moment cost connections, never consistency.
 //
 // V1. A server claims or keeps the address only while its API server is ready, which needs a quorum.

@@ -4,6 +4,9 @@ import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { JsonRequest } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 
+/** A client that accepts this type gets a stream of responses, one on each line. A server of 0.4.0 sends a single one. */
+export const reportsContentType = "application/vnd.triarch.virtual-ip-reports";
+
 export interface VirtualIpResponse {
   /** The address that this server holds or is about to hold. */
   readonly held?: string | undefined;

@@ -68,7 +68,7 @@ export class PortRoutes {
     if (this.#options.host.spec.role !== "server")
       throw new HttpFailure(404, "this host is an agent", "use the address of a server");
     if (route === "GET /v1/info") return this.#info();
-    if (route === "GET /v1/virtual-ip") return this.#options.virtualIp.response;
+    if (route === "GET /v1/virtual-ip") return this.#options.virtualIp.serve(request);
     if (route === "POST /v1/peers") return this.#peers(request);
     if (route === "POST /v1/probes")
       return (await import("./probe-routes.ts")).handleProbes(this.#options.host.platform, request);

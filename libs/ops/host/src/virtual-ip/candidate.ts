@@ -5,7 +5,8 @@ import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
 import { failureOf, type Failure } from "./failure.ts";
 import { findLink, type Link } from "./link.ts";
-import { tickMsOn } from "./polling.ts";
+import { pollTicks, tickMsOn } from "./polling.ts";
+import { ReportStreams } from "./report-streams.ts";
 import { Watches, type CurrentHost } from "./watches.ts";
 
 /** After a longer pause of this process, what it has heard from the other servers is out of date. */
@@ -33,6 +34,9 @@ export class Candidate {
   readonly #say: (line: string) => void;
   readonly #watches: Watches;
   readonly #running: Promise<void>;
+  readonly #streams = new ReportStreams(() => this.response);
+  /** Resolved by a tick or by news, after which a step is due. */
+  #due = Promise.withResolvers<void>();
   #isClosed = false;
   #role: Role = standingBy;
   #withdrawal: Withdrawal = "none";
@@ -43,7 +47,7 @@ export class Candidate {
     this.#platform = platform;
     this.#host = host;
     this.#say = say;
-    this.#watches = new Watches(platform, address, host);
+    this.#watches = new Watches(platform, address, host, () => this.#due.resolve());
     this.#standing = { canHold: false, sinceMs: this.#nowMs() };
     this.#running = this.#run();
   }
@@ -52,6 +56,11 @@ export class Candidate {
     const { address } = this;
     const held = this.#role.kind === "holding" ? address : undefined;
     return { address, held, election: virtualIpReport(this.#view()), problem: problemOf(this.#role) };
+  }
+
+  /** Undefined while no ticks would feed them. */
+  get streams(): Pick<ReportStreams, "subscribe"> | undefined {
+    return this.#isClosed || this.#watches.api === undefined ? undefined : this.#streams;
   }
 
   /** Hands the address to another server, if there is one, and claims it no more until `resume`. */
@@ -71,6 +80,7 @@ export class Candidate {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#due.resolve();
     await this.#running;
   }
 
@@ -83,19 +93,24 @@ export class Candidate {
     const tickMs = tickMsOn(this.#platform);
     await removeLeftOverFilter(this.#platform, this.address);
     let tickedAtMs = this.#nowMs();
+    let ticks = 0;
     const wasPaused = (): boolean => this.#nowMs() - tickedAtMs > pauseMsMax;
     const ticker = timers.every(tickMs, () => {
       if (wasPaused()) this.#watches.forgetPeers();
       tickedAtMs = this.#nowMs();
       this.#watches.tick();
+      if (ticks++ % pollTicks === 0) this.#streams.publish();
+      this.#due.resolve();
     });
     for (;;) {
-      await timers.sleep(tickMs / 2);
+      await this.#due.promise;
+      this.#due = Promise.withResolvers();
       if (this.#isClosed) break;
       const knownProblem = problemOf(this.#role);
       if (!wasPaused()) await this.#step().catch((error: unknown) => this.#fail(error, knownProblem));
     }
     ticker.cancel();
+    this.#streams.endAll();
     this.#watches.close();
     await this.#release("this server is stopping, or the setting has changed");
   }

@@ -2,9 +2,10 @@
 import { supervisorUrl } from "@triarch/enrollment";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
 import { knock } from "@triarch/outbound";
+import { readPolledFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { checkIsServer } from "../join/join-client.ts";
-import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
+import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Poller, pollTicks, tickMsOn, type PollResponse } from "./polling.ts";
 
 /** A server whose port accepts no connection for this long has lost its power, its link or its supervisor. */
@@ -18,19 +19,31 @@ export class PeerWatch {
   readonly #url: string;
   readonly #poller: Poller;
   readonly #unreachableMsMax: number;
+  readonly #onChange: () => void;
+  #body: string | undefined;
   #report: VirtualIpReport | undefined;
   #ticks = 0;
   #silentMs = 0;
   #unreachableMs = 0;
 
-  constructor(platform: Platform, address: string, peer: { readonly apiUrl: string; readonly caFile: string }) {
+  constructor(
+    platform: Platform,
+    address: string,
+    peer: { readonly apiUrl: string; readonly caFile: string },
+    onChange: () => void,
+  ) {
     this.#platform = platform;
     this.#address = address;
     this.#unreachableMsMax = unreachableMsMax * platform.tickScale;
     this.#url = supervisorUrl(peer.apiUrl);
-    this.#poller = new Poller(platform, `${this.#url}/v1/virtual-ip`, checkIsServer, async () => ({
-      ca: await platform.files.readFile(peer.caFile, "utf8"),
-    }));
+    this.#onChange = onChange;
+    this.#poller = new Poller(platform, {
+      url: `${this.#url}/v1/virtual-ip`,
+      streamType: reportsContentType,
+      checkServerIdentity: checkIsServer,
+      tls: async () => ({ ca: await readPolledFile(platform, peer.caFile) }),
+      onResponse: (response) => this.#onResponse(response),
+    });
   }
 
   get report(): VirtualIpPeer["report"] {
@@ -43,7 +56,7 @@ export class PeerWatch {
     this.#silentMs += tickMs;
     this.#unreachableMs += tickMs;
     if (this.#ticks++ % pollTicks !== 0) return;
-    this.#poller.poll((response) => this.#onResponse(response));
+    this.#poller.poll();
     if (this.#silentMs > pollTicks * tickMs && this.report !== "gone") void this.#knock();
   }
 
@@ -62,11 +75,14 @@ export class PeerWatch {
 
   #onResponse(response: PollResponse | undefined): void {
     if (response === undefined || response.statusCode >= 500) return;
+    this.#silentMs = 0;
+    this.#unreachableMs = 0;
+    if (response.body === this.#body) return;
+    this.#body = response.body;
     // A server of 0.2.0 responds with 404.
     const { address, election } = response.statusCode === 200 ? parse(response.body) : {};
     this.#report = address === this.#address && election !== undefined ? election : { canHold: false };
-    this.#silentMs = 0;
-    this.#unreachableMs = 0;
+    this.#onChange();
   }
 }
 

@@ -1,8 +1,9 @@
 // Keeps a server's candidacy in step with the setting, and hands the address over before its API server stops.
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { serialQueue } from "@triarch/base";
 import { setting } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
+import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate } from "./candidate.ts";
 import type { CurrentHost } from "./watches.ts";
 
@@ -22,6 +23,12 @@ export class VirtualIp {
 
   get response(): VirtualIpResponse {
     return this.#candidate?.response ?? {};
+  }
+
+  /** Serves GET /v1/virtual-ip for `jsonListener`. */
+  serve({ headers }: IncomingMessage): VirtualIpResponse | ((response: ServerResponse) => void) {
+    const streams = headers.accept === reportsContentType ? this.#candidate?.streams : undefined;
+    return streams === undefined ? this.response : (response) => streams.subscribe(response);
   }
 
   /** To be called after the host's settings may have changed. */

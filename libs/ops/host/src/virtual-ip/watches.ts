@@ -19,12 +19,16 @@ export class Watches {
   readonly #address: string;
   readonly #host: CurrentHost;
   readonly #peers = new Map<string, { readonly name: string; readonly watch: PeerWatch }>();
+  readonly #onChange: () => void;
+  #followed: HostSpec | undefined;
   #api: { readonly url: string; readonly watch: ApiWatch } | undefined;
 
-  constructor(platform: Platform, address: string, host: CurrentHost) {
+  /** @param onChange is called for news that arrive between two ticks */
+  constructor(platform: Platform, address: string, host: CurrentHost, onChange: () => void) {
     this.#platform = platform;
     this.#address = address;
     this.#host = host;
+    this.#onChange = onChange;
   }
 
   /** Undefined before the first tick. */
@@ -40,8 +44,12 @@ export class Watches {
   }
 
   tick(): void {
-    this.#followOwnApi().tick();
-    this.#followServers();
+    if (this.#followed !== this.#host.spec) {
+      this.#followed = this.#host.spec;
+      this.#followOwnApi();
+      this.#followServers();
+    }
+    this.api?.tick();
     for (const { watch } of this.#peers.values()) {
       watch.tick();
       if (typeof watch.report === "object") this.epochSeen = Math.max(this.epochSeen, watch.report.epoch ?? 0);
@@ -51,6 +59,7 @@ export class Watches {
   forgetPeers(): void {
     for (const { watch } of this.#peers.values()) watch.close();
     this.#peers.clear();
+    this.#followed = undefined;
   }
 
   close(): void {
@@ -63,14 +72,16 @@ export class Watches {
     return servers.filter((server) => server.name !== name);
   }
 
-  #followOwnApi(): ApiWatch {
+  #followOwnApi(): void {
     const { spec, paths } = this.#host;
     const { apiUrl } = ownEndpoint(spec);
     if (this.#api?.url !== apiUrl) {
       this.#api?.watch.close();
-      this.#api = { url: apiUrl, watch: new ApiWatch(this.#platform, this.#address, { apiUrl, paths }) };
+      this.#api = {
+        url: apiUrl,
+        watch: new ApiWatch(this.#platform, this.#address, { apiUrl, paths }, this.#onChange),
+      };
     }
-    return this.#api.watch;
   }
 
   #followServers(): void {
@@ -82,7 +93,10 @@ export class Watches {
     }
     for (const { name, apiUrl } of others.filter((server) => !this.#peers.has(server.apiUrl))) {
       const caFile = join(this.#host.paths.pki, "ca.crt");
-      this.#peers.set(apiUrl, { name, watch: new PeerWatch(this.#platform, this.#address, { apiUrl, caFile }) });
+      this.#peers.set(apiUrl, {
+        name,
+        watch: new PeerWatch(this.#platform, this.#address, { apiUrl, caFile }, this.#onChange),
+      });
     }
   }
 }

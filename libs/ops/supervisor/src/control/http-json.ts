@@ -78,7 +78,9 @@ export async function readJson(
   }
 }
 
-/** A request listener that sends the handler's result or error as JSON, and a string as plain text. */
+type Responder = (response: ServerResponse) => void;
+
+/** A request listener that sends the handler's result or error as JSON, and a string as plain text. A function writes the response itself. */
 export function jsonListener(handle: (request: IncomingMessage) => Promise<unknown>) {
   return (request: IncomingMessage, response: ServerResponse): void => {
     const send = (statusCode: number, body: unknown): void => {
@@ -87,7 +89,7 @@ export function jsonListener(handle: (request: IncomingMessage) => Promise<unkno
       response.end(isText ? body : JSON.stringify(body ?? {}));
     };
     handle(request).then(
-      (body) => send(200, body),
+      (body) => (typeof body === "function" ? (body as Responder)(response) : send(200, body)),
       (error: unknown) => {
         const { remedy, failure } = error instanceof OperationError ? error : {};
         send(error instanceof HttpFailure ? error.statusCode : 503, { message: messageOf(error), remedy, failure });
