@@ -64,8 +64,8 @@ export class Heartbeats {
   }
 
   #onHeartbeat(): void {
-    this.#deadline?.cancel();
-    this.#deadline = this.#platform.timers.after(this.#options.timeoutMs, () => this.#onMissing()).unref();
+    this.#deadline?.refresh();
+    this.#deadline ??= this.#platform.timers.after(this.#options.timeoutMs, () => this.#onMissing()).unref();
     this.#options.onHeartbeat();
   }
 

@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { readBundle, type BundleDescription } from "@triarch/backup";
 import { utf8 } from "@triarch/base";
-import { encodeLedger, ledgerPaths, readLedger } from "@triarch/pki";
+import { encodeLedger, ledgerPaths, readLedger, readPolledFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { decodeRecord, type RecoveryKeyState } from "../policy/records.ts";
 import type { Installation } from "./backup-store.ts";
@@ -27,7 +27,7 @@ const ledgerName = "pki/ledger.json";
 const rereadMs = 60_000;
 
 export async function readDescription(platform: Platform, { bundleFile }: Installation): Promise<BundleDescription> {
-  return JSON.parse(await platform.files.readFile(bundleFile, "utf8")) as BundleDescription;
+  return JSON.parse(await readPolledFile(platform, bundleFile)) as BundleDescription;
 }
 
 export class ClusterKeys {
@@ -43,7 +43,7 @@ export class ClusterKeys {
 
   /** Cost: four `stat` calls while nothing changes, and then the result is the same object. */
   async read(nowMs: number): Promise<KeyFiles> {
-    const versions = await Promise.all(this.#polled.map((path) => versionOf(this.#platform, path)));
+    const versions = this.#polled.map((path) => versionOf(this.#platform, path));
     const version = [Math.floor(nowMs / rereadMs), ...versions].join();
     if (this.#cached?.version !== version) this.#cached = { version, keys: await this.#load(nowMs) };
     return this.#cached.keys;
@@ -76,7 +76,12 @@ export function recoveryKeyIn(files: KeyFiles["files"]): RecoveryKeyState | unde
   };
 }
 
-async function versionOf(platform: Platform, path: string): Promise<string> {
-  const found = await platform.files.stat(path).catch(() => undefined);
-  return `${found?.ino}:${found?.mtimeMs}:${found?.size}`;
+/** These files are beside the certificates, which this thread polls in the same way. The thread pool would cost far more. */
+function versionOf(platform: Platform, path: string): string {
+  try {
+    const found = platform.files.statSync(path, { throwIfNoEntry: false });
+    return `${found?.ino}:${found?.mtimeMs}:${found?.size}`;
+  } catch {
+    return "unreadable";
+  }
 }

@@ -26,6 +26,7 @@ import {
   keyPairPaths,
   ledgerEntryOf,
   parseLedgerEntries,
+  readPolledFile,
   revokedSerials,
   type LedgerEntry,
 } from "@triarch/pki";
@@ -155,15 +156,16 @@ export class KeySync {
     const stored = await readKeyring(pki, { platform: this.#platform });
     const keyring = keyrings.reduce(mergeKeyrings, stored);
     const digest = keyringDigest(keyring);
-    if (digest !== keyringDigest(stored)) await writeKeyring(pki, keyring, { platform: this.#platform });
+    if (keyring !== stored && digest !== keyringDigest(stored)) await writeKeyring(pki, keyring, { platform: this.#platform });
     const isNew = digest !== this.#installed?.keyring;
     if (isNew) await this.#machine.writeFiles();
     const trust = isNew ? await readTrust(pki, { platform: this.#platform }) : (this.#installed?.trust ?? "");
 
     const known = await foldLedger(pki, entries, this.#platform.clock.nowMs(), { platform: this.#platform });
-    const isReplaced = mustReplace(desired, await this.#ownCertificates(), known, this.#ownership);
+    const own = await this.#ownCertificates();
+    const isReplaced = mustReplace(desired, own, known, this.#ownership);
     if (isReplaced) await this.#machine.renewCertificates({ rotate: true });
-    const ledger = await this.#register(desired, known);
+    const ledger = await this.#register(desired, known, isReplaced ? await this.#ownCertificates() : own);
     await writeRevoked(this.#platform, pki, revokedSerials(ledger));
     const recipients = closedRecipients(keyring, expectedStoreId(desired));
     this.#installed = { keyring: digest, trust, recipients, ledger: hash("sha256", encodeLedger(ledger)) };
@@ -171,10 +173,10 @@ export class KeySync {
   }
 
   /** Records this server's certificates, so that they can be revoked when its member is removed. */
-  async #register({ name, membership }: DesiredHost, ledger: readonly LedgerEntry[]): Promise<readonly LedgerEntry[]> {
+  async #register({ name, membership }: DesiredHost, ledger: readonly LedgerEntry[], own: readonly LedgerEntry[]): Promise<readonly LedgerEntry[]> {
     if (membership.kind !== "member") return ledger;
     const server = this.#ownership.ownerOf(name, membership);
-    const added = (await this.#ownCertificates()).filter(({ id }) => !ledger.some((entry) => entry.id === id));
+    const added = own.filter(({ id }) => !ledger.some((entry) => entry.id === id));
     if (added.length === 0) return ledger;
     return foldLedger(
       this.#machine.topology.paths.pki,
@@ -187,7 +189,7 @@ export class KeySync {
   async #ownCertificates(): Promise<readonly LedgerEntry[]> {
     const { topology } = this.#machine;
     const read = (name: string): Promise<string> =>
-      this.#platform.files.readFile(keyPairPaths(topology.paths.pki, name).certificateFile, "utf8");
+      readPolledFile(this.#platform, keyPairPaths(topology.paths.pki, name).certificateFile);
     const clients = identitiesOf(topology).filter(this.#ownership.isRecorded);
     const entries = new Map<string, LedgerEntry>();
     for (const { name, ca } of clients) {
