@@ -36,7 +36,7 @@ export async function benchRegression(options: Options): Promise<string> {
   const done: Round[] = [];
   for (const source of [localRounds, installedRestRounds]) {
     for await (const round of source(setup)) {
-      progress(`${round.workload}: ${round.work.map((work) => short(totalMs(work))).join(" and ")} ms`);
+      progress(`${round.workload}: ${round.work.map((work) => totalMs(work).toPrecision(4)).join(" and ")} ms`);
       done.push(round);
     }
   }

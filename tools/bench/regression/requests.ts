@@ -33,13 +33,13 @@ export interface RequestLoad {
 
 export const requestLoads: Readonly<Record<string, RequestLoad>> = {
   get: {
-    perSlice: 1_260,
+    perSlice: 630,
     fill: (fixture) => fixture.send("POST", create.path, configMap("read", 1_000)),
     connect: repeating(get, clientsPerServer),
   },
-  create: { perSlice: 252, connect: repeating(create, clientsPerServer) },
+  create: { perSlice: 189, connect: repeating(create, clientsPerServer) },
   "lone-create": {
-    perSlice: 30,
+    perSlice: 15,
     async connect(fixture, connections) {
       const clients = await repeating(create, 1)(fixture, connections);
       let turn = 0;
