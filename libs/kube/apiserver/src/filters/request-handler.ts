@@ -70,7 +70,7 @@ function filterChain(options: RequestHandlerOptions): Handle {
       }
       const fair = fairRequest(raw, info, { user, attributes, query: searchParams });
       const arrivedMs = options.clock.monotonicMs();
-      return options.fairness.run(fair, () => {
+      return await options.fairness.run(fair, () => {
         queuedMs = options.clock.monotonicMs() - arrivedMs;
         isExecuted = true;
         return execute(fair);
@@ -110,7 +110,7 @@ function filterChain(options: RequestHandlerOptions): Handle {
       };
       if (info.kind === "path") return options.paths(request);
       const api = raw.fencingToken === undefined ? options.api : await fencedApi(options.api, raw.fencingToken);
-      return handleResource(api, request, info);
+      return await handleResource(api, request, info);
     };
     const failed = (error: unknown): ApiResponse =>
       failureResponse(
@@ -140,7 +140,7 @@ function filterChain(options: RequestHandlerOptions): Handle {
     const isPretty = wantsIndentation(searchParams, raw.headers["user-agent"]) && !pathname.startsWith("/openapi/");
     return {
       response: isPretty ? indentResponse(response) : response,
-      warnings: [...new Set(warnings)],
+      warnings: warnings.length === 0 ? [] : [...new Set(warnings)],
     } satisfies Handled;
   };
 }
@@ -155,9 +155,16 @@ export function identifyUser({ identity }: Pick<Api, "identity">): Identify {
 function fairRequest(
   { body, signal }: RawRequest,
   info: RequestInfo,
-  parts: Pick<FairRequest, "user" | "attributes" | "query">,
+  { user, attributes, query }: Pick<FairRequest, "user" | "attributes" | "query">,
 ): FairRequest {
-  return { ...parts, version: info.kind === "path" ? "" : info.version, bodyBytes: body.byteLength, signal };
+  return {
+    user,
+    attributes,
+    query,
+    version: info.kind === "path" ? "" : info.version,
+    bodyBytes: body.byteLength,
+    signal,
+  };
 }
 
 function codeOf(response: ApiResponse): number {

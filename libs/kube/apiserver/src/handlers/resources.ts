@@ -139,7 +139,7 @@ export async function handleResource(api: Api, request: ApiRequest, info: Resour
   const handler = handlerFor(call);
   const deprecation = resource.custom?.deprecation ?? deprecations.get(resource);
   if (deprecation !== undefined) request.warnings.push(deprecation);
-  if (api.faults === undefined || unstoredHandlers.get(resource) !== undefined) return runHandler(call, handler);
+  if (api.faults === undefined || unstoredHandlers.get(resource) !== undefined) return await runHandler(call, handler);
   return withFaults(api.faults, call, () => runHandler(call, handler));
 }
 

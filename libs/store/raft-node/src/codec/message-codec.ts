@@ -129,9 +129,23 @@ export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length):
     else if (fieldTag === tagSnapshot) snapshot = decodeSnapshot(readBytes(reader));
     else reader.skip(fieldTag & 7);
   }
-  const responses = noResponses;
-  const fields = { type, to, from, term, logTerm, index, entries: entries ?? noEntries, commit };
-  return { ...fields, vote, snapshot, reject, rejectHint, context, responses };
+  // The fields are in the order of `makeMessage`, so that all messages have one shape.
+  return {
+    type,
+    to,
+    from,
+    term,
+    logTerm,
+    index,
+    entries: entries ?? noEntries,
+    commit,
+    vote,
+    snapshot,
+    reject,
+    rejectHint,
+    context,
+    responses: noResponses,
+  };
 }
 
 function typeOf(number: number): MessageType {
