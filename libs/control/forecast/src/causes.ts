@@ -3,7 +3,10 @@
 const turnOnFailover = "run `triarch config set node-failover 10s`";
 const rehearse = "rehearse it with `triarch drill run machine-loss`";
 const texts = {
-  oneReplica: ["it has one ready replica", "if it keeps no state, run a second replica on another node"],
+  oneReplica: [
+    "it has one ready replica, and loses what that keeps in memory or outside a volume",
+    "if it keeps no state, run a second replica on another node",
+  ],
   oneInstance: [
     "it is one stateful instance",
     "use the application's own replication, with a volume for each member; do not just scale it, since two writers can corrupt a volume",
@@ -22,7 +25,7 @@ const texts = {
   ],
   notReady: ["none of its pods is ready now", "see `kubectl describe pod`"],
   colocated: [
-    "all of its ready replicas are affected",
+    "all of its ready replicas are affected, with what they keep in memory or outside a volume",
     "spread them with topologySpreadConstraints or pod anti-affinity",
   ],
   localData: ["its data is on the machine", "use replicated storage, or a database that replicates itself"],
@@ -63,7 +66,7 @@ const texts = {
   ],
   coldStart: ["all members restart together, and the application decides whether they recover", rehearse],
   staleAddress: [
-    "a Service keeps the lost pod's address until that pod is removed",
+    "a Service keeps sending clients to the lost pod, and then to its unready successor",
     "give clients a Service without publishNotReadyAddresses",
   ],
   dependency: [

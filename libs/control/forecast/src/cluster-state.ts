@@ -66,6 +66,8 @@ export interface ClusterState {
   readonly capacities: readonly CSIStorageCapacity[];
   /** The service accounts that a binding gives a role, as NAMESPACE/NAME. */
   readonly boundAccounts: readonly string[];
+  /** By NAMESPACE/NAME: the text of the ConfigMaps that `configMapsOf` names. */
+  readonly configTexts: ReadonlyMap<string, string>;
   /** Mutating and validating ones. */
   readonly webhooks: readonly ValidatingWebhook[];
 }

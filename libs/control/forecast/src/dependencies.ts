@@ -1,5 +1,5 @@
 // What a workload may need beside its own pods, as far as its objects show it: the API, and other workloads' Services.
-import type { Pod, Service } from "@triarch/apimachinery";
+import type { Container, Pod, Service } from "@triarch/apimachinery";
 import { cause, type Cause } from "./causes.ts";
 import { keyOf, namespaceOf, type ClusterState } from "./cluster-state.ts";
 import type { Workload } from "./outcome.ts";
@@ -10,12 +10,14 @@ export class Dependencies {
   /** By the key of a Service. */
   readonly #callers: ReadonlyMap<string, readonly { readonly caller: Workload }[]>;
 
-  constructor({ boundAccounts }: ClusterState, workloads: readonly Workload[]) {
+  constructor({ boundAccounts, configTexts }: ClusterState, workloads: readonly Workload[]) {
     const accounts = new Set(boundAccounts);
     this.#apiClients = workloads.filter(({ pods: [pod = {}] }) =>
       accounts.has(`${namespaceOf(pod)}/${pod.spec?.serviceAccountName}`),
     );
-    const calls = workloads.flatMap((caller) => namedServices(caller.pods[0] ?? {}).map((key) => ({ key, caller })));
+    const calls = workloads.flatMap((caller) =>
+      namedServices(caller.pods[0] ?? {}, configTexts).map((key) => ({ key, caller })),
+    );
     this.#callers = Map.groupBy(calls, ({ key }) => key);
   }
 
@@ -46,14 +48,14 @@ export class Dependencies {
   }
 }
 
-/** The keys of the Services that the words of its arguments and variables would name: `db`, `db.shop.svc` or `db-0.db`. */
-function namedServices(pod: Pod): readonly string[] {
-  const containers = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])];
-  const texts = containers.flatMap(({ command = [], args = [], env = [] }) => [
+/** The keys of the Services that the words of its arguments, variables and ConfigMaps would name: `db`, `db.shop.svc` or `db-0.db`. */
+function namedServices(pod: Pod, configTexts: ClusterState["configTexts"]): readonly string[] {
+  const texts = containersOf(pod).flatMap(({ command = [], args = [], env = [] }) => [
     ...command.slice(1),
     ...args,
     ...env.map(({ value = "" }) => value),
   ]);
+  texts.push(...configMapsOf(pod).map((key) => configTexts.get(key) ?? ""));
   // A word after a single slash is part of a path.
   const words = texts
     .flatMap((text) => text.replaceAll("://", " ").split(/[^\w./-]+/))
@@ -64,4 +66,23 @@ function namedServices(pod: Pod): readonly string[] {
     return readings.map(([name = "", namespace = namespaceOf(pod)]) => `${namespace}/${name}`);
   });
   return [...new Set(keys)];
+}
+
+/** The NAMESPACE/NAME of each ConfigMap that the pod mounts or takes variables from, but for the CA that every pod has. */
+export function configMapsOf(pod: Pod): readonly string[] {
+  const mounted = (pod.spec?.volumes ?? []).flatMap(({ configMap, projected }) => [
+    configMap,
+    ...(projected?.sources ?? []).map((source) => source.configMap),
+  ]);
+  const read = containersOf(pod).flatMap(({ env = [], envFrom = [] }) => [
+    ...env.map(({ valueFrom }) => valueFrom?.configMapKeyRef),
+    ...envFrom.map(({ configMapRef }) => configMapRef),
+  ]);
+  const names = new Set([...mounted, ...read].flatMap((reference) => reference?.name ?? []));
+  names.delete("kube-root-ca.crt");
+  return [...names].map((name) => `${namespaceOf(pod)}/${name}`);
+}
+
+function containersOf({ spec }: Pod): readonly Container[] {
+  return [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])];
 }

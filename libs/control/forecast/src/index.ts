@@ -1,4 +1,5 @@
 export type { ClusterState, Owner, Server } from "./cluster-state.ts";
+export { configMapsOf } from "./dependencies.ts";
 export { forecast } from "./forecast.ts";
 export { HindsightCheck } from "./hindsight.ts";
 export { driversText, idText, isLasting, lossTitle, outcomeText, summaryLine } from "./report.ts";

@@ -36,6 +36,7 @@ function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "", ...set
   };
   const state = {
     ...(Object.fromEntries(lists.map((name) => [name, [] as object[]])) as Record<(typeof lists)[number], object[]>),
+    configTexts: new Map<string, string>(),
     boundAccounts: [] as string[],
     opaqueSetting: undefined as string | undefined,
     servers: servers.map((name: string) => ({ name, zone: "", isVoter: true, isUp: true })),
@@ -350,7 +351,8 @@ t.test("a workload suffers with the API and with the Services that it names", as
   const naming = (value: string) => ({ containers: [{ name: "c", env: [{ name: "X", value }] }] });
   add("StatefulSet", "db", "n1", { serviceAccountName: "leader", ...naming("db-0.db") });
   add("ReplicaSet", "pool", "n2 n3", naming("postgres://app@db-0.db.a.svc:5432/app"));
-  add("ReplicaSet", "web", "n2", naming("--upstream=pool:6432"));
+  add("ReplicaSet", "web", "n2", { volumes: [{ name: "v", configMap: { name: "web" } }] });
+  state.configTexts.set("a/web", 'upstream = "pool:6432"');
   add("ReplicaSet", "other", "n2", naming("/var/db db.example.com"));
   for (const name of ["db", "pool"])
     state.services.push({ metadata: { namespace: "a", name }, spec: { selector: { app: name } } });

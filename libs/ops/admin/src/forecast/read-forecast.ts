@@ -1,5 +1,5 @@
 // Copies from a cluster what a forecast needs. It writes nothing.
-import type { ClusterConnection } from "@triarch/access";
+import { ifExists, type ClusterConnection } from "@triarch/access";
 import {
   guardNamespace,
   rosterName,
@@ -15,7 +15,15 @@ import {
 } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient, type KubeObject, type ListOptions, type ResourceRef } from "@triarch/client";
 import { guardLabel, guardRecordOf, rosterOf } from "@triarch/failover";
-import { forecast, summaryLine, type ClusterState, type Forecast, type Owner, type Server } from "@triarch/forecast";
+import {
+  configMapsOf,
+  forecast,
+  summaryLine,
+  type ClusterState,
+  type Forecast,
+  type Owner,
+  type Server,
+} from "@triarch/forecast";
 import { nodeFailoverMs } from "@triarch/host-files";
 import { settingList, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
@@ -28,6 +36,8 @@ const pageSize = 500;
 const summary = { podsMax: 500, timeoutMs: 3_000 };
 /** The controller manager's default. `timing: fast` only shortens it. */
 const nodeMonitorGraceMs = 40_000;
+/** The rest is not searched. */
+const configMaps = { countMax: 1_000, lengthMax: 32_000 };
 const running = { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" };
 const admissionGroup = "admissionregistration.k8s.io";
 const rbacGroup = "rbac.authorization.k8s.io";
@@ -87,6 +97,7 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     ...(await list<ValidatingWebhookConfiguration>(refOf(admissionGroup, "MutatingWebhookConfiguration"))),
     ...(await list<ValidatingWebhookConfiguration>(refOf(admissionGroup, "ValidatingWebhookConfiguration"))),
   ];
+  const pods = await list<Pod>(resourceRefs.pods, running);
   return {
     servers: await readServers(cluster, client),
     nodeFailoverMs: nodeFailoverMs(settings),
@@ -95,7 +106,8 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     guards: leases.flatMap((lease) => guardRecordOf(lease) ?? []),
     roster: rosterOf(roster),
     nodes: await list(resourceRefs.nodes),
-    pods: await list<Pod>(resourceRefs.pods, running),
+    pods,
+    configTexts: await readConfigTexts(client, pods, signal),
     owners: [
       ...(await list<ReplicaSet>(resourceRefs.replicaSets)),
       ...(await list<StatefulSet>(resourceRefs.statefulSets)),
@@ -118,6 +130,28 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     ].flatMap(boundAccountsOf),
     webhooks: configurations.flatMap(({ webhooks = [] }) => webhooks),
   };
+}
+
+/** They may name the Services that a workload needs. */
+async function readConfigTexts(
+  client: KubeClient,
+  pods: readonly Pod[],
+  signal: AbortSignal,
+): Promise<ClusterState["configTexts"]> {
+  const texts = new Map<string, string>();
+  for (const key of [...new Set(pods.flatMap(configMapsOf))].slice(0, configMaps.countMax)) {
+    const [namespace = "", name = ""] = key.split("/");
+    // A tenant may name anything, and a name that is not valid must not fail the forecast.
+    if (!/^[a-z0-9][a-z0-9.-]{0,252}$/.test(name)) continue;
+    const found = await ifExists(client.get<ConfigMap>(resourceRefs.configMaps, { namespace, name }, { signal }));
+    texts.set(
+      key,
+      Object.values(found?.data ?? {})
+        .join("\n")
+        .slice(0, configMaps.lengthMax),
+    );
+  }
+  return texts;
 }
 
 /** Where the etcd ports are closed to this machine, the Host objects say who is up. */
