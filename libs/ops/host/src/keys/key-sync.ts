@@ -156,7 +156,8 @@ export class KeySync {
     const stored = await readKeyring(pki, { platform: this.#platform });
     const keyring = keyrings.reduce(mergeKeyrings, stored);
     const digest = keyringDigest(keyring);
-    if (keyring !== stored && digest !== keyringDigest(stored)) await writeKeyring(pki, keyring, { platform: this.#platform });
+    if (keyring !== stored && digest !== keyringDigest(stored))
+      await writeKeyring(pki, keyring, { platform: this.#platform });
     const isNew = digest !== this.#installed?.keyring;
     if (isNew) await this.#machine.writeFiles();
     const trust = isNew ? await readTrust(pki, { platform: this.#platform }) : (this.#installed?.trust ?? "");
@@ -173,7 +174,11 @@ export class KeySync {
   }
 
   /** Records this server's certificates, so that they can be revoked when its member is removed. */
-  async #register({ name, membership }: DesiredHost, ledger: readonly LedgerEntry[], own: readonly LedgerEntry[]): Promise<readonly LedgerEntry[]> {
+  async #register(
+    { name, membership }: DesiredHost,
+    ledger: readonly LedgerEntry[],
+    own: readonly LedgerEntry[],
+  ): Promise<readonly LedgerEntry[]> {
     if (membership.kind !== "member") return ledger;
     const server = this.#ownership.ownerOf(name, membership);
     const added = own.filter(({ id }) => !ledger.some((entry) => entry.id === id));
