@@ -40,5 +40,5 @@ export async function detectOwnership(family: IpFamily, isHost: boolean): Promis
 }
 
 function isNodeChain(chain: string): boolean {
-  return /^TRIARCH-(OWNS-KUBE|SYSCTLS|DNS|INPUT|FORWARD|POSTROUTING|POLICY|TUNNEL|NP-\w+)$/.test(chain);
+  return /^TRIARCH-(OWNS-KUBE|SYSCTLS|DNS|INPUT|FORWARD|POSTROUTING|POLICY|TUNNEL|LOST|NP-\w+)$/.test(chain);
 }
