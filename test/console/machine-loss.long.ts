@@ -21,7 +21,10 @@ t.test("the timeline of a lost machine", { timeout, skip: needsChromium }, async
   await cluster.mustKubectl(["rollout", "status", "deployment/web"]);
   await cluster.mustKubectl(["wait", "--for=condition=Ready", "pod/bare"]);
   await go(page, "Forecast");
-  await page.getByRole("row", { name: /web.*down for up to \d+ s/ }).waitFor();
+  await page
+    .getByRole("row", { name: /^web / })
+    .getByText(/down for up to \d+ s/)
+    .waitFor();
   await page.getByText("waits for the machine").click();
   await page.getByText("no controller replaces it").waitFor();
   t.same(await inspect(page, "forecast"), []);
