@@ -29,6 +29,7 @@ export const publishedSet = {
   "pod-start": { name: "node", rounds: "7" },
   memory: { name: "memory" },
   idle: { name: "idle", rounds: "1" },
+  "idle-installed": { name: "idle", only: "installed", rounds: "2", since: "0.5" },
   controllers: { name: "controllers", rounds: "1" },
   scheduler: { name: "scheduler", only: "triarch,kubernetes", rounds: "1", env: { BENCH_NODES: "500" } },
 } as const satisfies Record<string, PublishedPart>;

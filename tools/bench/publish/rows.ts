@@ -128,6 +128,12 @@ export const rowTables: Readonly<Record<string, RowTable>> = {
     cost("written, MB/min", "idle", "triarch: written, MB/min"),
     cost("memory (PSS), MiB", "idle", "triarch: PSS, MiB"),
   ),
+  "idle-installed": tableOf(
+    "resource",
+    cost("CPU, ms/s", "idle-installed", "installed servers: CPU, ms/s"),
+    cost("written, MB/min", "idle-installed", "installed servers: written, MB/min"),
+    cost("memory (PSS), MiB", "idle-installed", "installed servers: PSS, MiB"),
+  ),
   memory: tableOf(
     "MB",
     cost("empty", "memory", "m1, written: idle, MB"),
