@@ -27,6 +27,7 @@ import {
   type OpenSnapshot,
   type SourceOptions,
 } from "@triarch/recovery";
+import { comparableRevision, countDifferences } from "./backup-comparison.ts";
 import { findDrillKey } from "./drill-key.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
 import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
@@ -73,8 +74,8 @@ export async function runPointInTimeDrill(
       ...stored,
       ...(key.kind === "found" ? { keyFile: key.keyFile } : await copy.survivingKeys()),
     };
-    const { catchUpMs, lostChanges, ageMs, objects, lostObjects, keys } = await rehearse(access, source, copy, options);
-    const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old`;
+    const { catchUpMs, lostChanges, revisions, ageMs, objects, lostObjects, keys } = await rehearse(access, source, copy, options);
+    const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old; compared ${revisions}`;
     const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
     const checks: DrillCheck[] = [
       recoveryTimeCheck(catchUpMs, thresholds),
@@ -124,8 +125,7 @@ async function rehearse(access: ClusterConnection, given: Source, copy: ScratchC
   const stored = await progress.step("Reading the backup", () =>
     revisionsIn(openSnapshot(source.location, { ...source, ...point }, { signal })),
   );
-  const keys = new Set([...live.byKey.keys(), ...stored.byKey.keys()]);
-  const lostChanges = [...keys].filter((key) => live.byKey.get(key) !== stored.byKey.get(key)).length;
+  const lostChanges = countDifferences(live.byKey, stored.byKey);
   const pinned = { ...source, toRevision: stored.point?.revision };
   const sinceMs = performance.now();
   await copy.restore(source.location, { ...pinned, masters: 1 });
@@ -136,6 +136,7 @@ async function rehearse(access: ClusterConnection, given: Source, copy: ScratchC
   return {
     catchUpMs,
     lostChanges,
+    revisions: `at revision ${stored.newest} of the backup and ${live.newest} of the cluster`,
     ageMs,
     objects: objectKeys(stored.byKey.keys()).length,
     lostObjects,
@@ -152,13 +153,12 @@ function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {
   };
 }
 
-/** The cluster's revision if the backup has it, so that later writes do not count as differences. */
 async function pointNear(source: Source, revision: number, signal: AbortSignal): Promise<SourceOptions> {
   using archive = await openArchive(source.location, source, signal);
   const own =
     source.history === undefined ? archive.catalog : catalogOfHistory(archive.catalog, { id: source.history });
-  const isStored = own.windows().some(({ from, to }) => from.revision <= revision && revision <= to.revision);
-  return isStored ? { toRevision: revision } : { latest: true };
+  const toRevision = comparableRevision(own.windows(), revision);
+  return toRevision === undefined ? { latest: true } : { toRevision };
 }
 
 /** The modification revision of each key, Leases and Events aside. */
