@@ -59,6 +59,9 @@ export class Disk {
       ...networkFiles(network, address, number),
     };
     for (const [path, content] of Object.entries(files)) await this.write(path, content, 0o644);
+    // The programs of a coverage run record their lines there.
+    const shared = process.env["TRIARCH_LAB_SHARED"];
+    if (shared !== undefined) await this.share(shared, shared, "rw");
   }
 
   /** Where the test finds a file outside /usr, /run and /tmp. It must not lead through an absolute symbolic link. */
