@@ -3,7 +3,7 @@
 //   node tools/coverage/main.ts report CLONE       prints each package's lines, and lists the missed ones in a file
 // V8's own coverage does not fit: it is lost when a test kills a server, and it needs the caches of compiled code off.
 import { execFileSync } from "node:child_process";
-import { chmodSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { table } from "../bench/figures.ts";
 import { addProbes, recorderModule } from "./probes.ts";
@@ -21,7 +21,8 @@ const [command, given] = process.argv.slice(2);
 if (given === undefined || (command !== "instrument" && command !== "report"))
   throw new Error("usage: node tools/coverage/main.ts instrument|report CLONE");
 const clone = resolve(given);
-const folder = join(clone, ".cache/coverage");
+/** The simulated cluster may write only there. */
+const folder = join(clone, "node_modules/.cache/simulation/coverage");
 const hitsFile = join(folder, "hits");
 const probesFile = join(folder, "probes.json");
 if (command === "instrument") instrument();
@@ -30,7 +31,9 @@ else report();
 function instrument(): void {
   if (execFileSync("git", ["-C", clone, "status", "--porcelain"]).length > 0)
     throw new Error(`${clone} has uncommitted changes; use a new clone, because its sources are rewritten`);
-  const recorder = join(folder, "recorder.mjs");
+  if (!existsSync(join(clone, "node_modules/.triarch-install")))
+    throw new Error(`run \`npm run build\` in ${clone} first, because its installation would remove ${folder}`);
+  const recorder = join(clone, "coverage-recorder.mjs");
   const prelude = `import { $hits, $hit } from ${JSON.stringify(recorder)};`;
   const probed: ProbedFile[] = [];
   let probes = 0;
