@@ -34,7 +34,8 @@ export async function benchRegression(options: Options): Promise<string> {
   const checkouts = [resolve(checkout), resolve(baseline)] as const;
   const setup: Setup = { checkouts, workloads, rounds, plantedPercent, countsInstructions };
   const done: Round[] = [];
-  for (const source of [localRounds, installedRestRounds]) {
+  // The local rounds come last, because they confine this process to one core.
+  for (const source of [installedRestRounds, localRounds]) {
     for await (const round of source(setup)) {
       progress(`${round.workload}: ${round.work.map((work) => totalMs(work).toPrecision(4)).join(" and ")} ms`);
       done.push(round);

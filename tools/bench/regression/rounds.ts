@@ -1,5 +1,7 @@
 // Runs the workloads on two clusters side by side.
+import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { runCommand } from "@triarch/machine";
 import { ApiFixture } from "../api/fixture.ts";
 import { progress } from "../figures.ts";
 import { startInstalledServers } from "../idle-installed.ts";
@@ -61,6 +63,7 @@ export async function* localRounds(setup: Setup): AsyncGenerator<Round> {
     await fixture.leaveMastersAlone();
     for (const [, load] of loads) await load.fill?.(fixture);
   });
+  await confineToOneCore([process.pid, ...(await both(fixtures, ({ cluster }) => cluster.supervisorPid()))]);
   for (let round = 0; round < rounds; round++) {
     // Two runs of one program differ in what V8 compiles. Each round has new processes, so the interval includes that.
     await both(fixtures, ({ cluster }) => Promise.all(masters.map((name) => cluster.order("stop", name))));
@@ -68,6 +71,15 @@ export async function* localRounds(setup: Setup): AsyncGenerator<Round> {
     if (workloads.includes("start")) yield { workload: "start", work: start };
     for (const [workload, load] of loads) yield { workload, work: await requestRound(fixtures, load, setup) };
   }
+}
+
+/**
+ * Their later children inherit it. When the kernel is free to place the threads on two cores, a round's ratio varies
+ * several times as much.
+ */
+async function confineToOneCore(pids: readonly number[]): Promise<void> {
+  const [, core = "0"] = /^Cpus_allowed_list:\s*(\d+)/m.exec(await readFile("/proc/self/status", "utf8")) ?? [];
+  for (const pid of pids) await runCommand("taskset", ["--all-tasks", "--cpu-list", "--pid", core, String(pid)]);
 }
 
 async function* restRounds(workload: string, pids: Pair<Pids>, setup: Setup): AsyncGenerator<Round> {
