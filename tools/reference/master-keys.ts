@@ -42,7 +42,8 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "audit.maxSizeMegabytes, audit.maxBackups": "Rotation of the audit log. Defaults: 100 and 10.",
   manifestsDir: "Directory of [manifests that are kept applied](../guides/manifests.md).",
   "store.quotaBytes": "Database quota. Default: 2 GiB.",
-  "store.autoCompactionMode, store.autoCompactionRetention": "`periodic` with a duration, or `revision` with a count.",
+  "store.autoCompactionMode, store.autoCompactionRetention":
+    "`periodic` with a duration, or `revision` with a count. A retention of 0, or a mode without one, turns [compaction](../internals/store.md#compaction) off.",
   "store.hashCheckInterval": "How often members compare their data.",
   "store.authToken, store.authTokenTtl":
     "Tokens of etcd users, as etcd's `--auth-token`, and the lifetime of simple ones.",

@@ -1,4 +1,5 @@
 // The constants behind the pages on the API server, the store, the controllers and the scheduler.
+import { labelSetsMax } from "../../../libs/kube/apiserver/src/filters/request-metrics.ts";
 import { constantsOf } from "../source-constants.ts";
 import { secondMs, states, type Statements } from "../statements.ts";
 
@@ -36,6 +37,22 @@ const events = constantsOf("apps/controller-manager/src/toolkit/event-limit.ts")
 const queue = constantsOf("apps/scheduler/src/scheduling-queue.ts");
 const planner = constantsOf("libs/control/scheduling/src/planner.ts");
 const profile = constantsOf("libs/control/scheduling/src/profile.ts");
+const compaction = constantsOf("libs/store/etcd-server/src/server/auto-compaction.ts");
+const storeLimits = constantsOf("libs/store/etcd-server/src/server/limits.ts");
+const simpleTokens = constantsOf("libs/store/etcd-server/src/auth/simple-tokens.ts");
+const raft = constantsOf("libs/store/raft-node/src/limits.ts");
+const bridge = constantsOf("libs/store/etcd-server/src/bridge/store-requests.ts");
+const level = constantsOf("libs/store/store-level/src/level-store.ts");
+const cohorts = constantsOf("libs/kube/apiserver/src/transport/cohorts.ts");
+const bodies = constantsOf("libs/kube/apiserver/src/transport/read-body.ts");
+const caches = constantsOf("libs/kube/api-storage/src/caches.ts");
+const watchCache = constantsOf("libs/kube/api-storage/src/watch-cache.ts");
+const reconciler = constantsOf("libs/ops/host/src/reconcile/reconciler.ts");
+const proxy = constantsOf("libs/ops/admin/src/proxy/proxy.ts");
+const namespaces = constantsOf("apps/controller-manager/src/controllers/namespace.ts");
+const executor = constantsOf("apps/scheduler/src/executor.ts");
+const delegated = constantsOf("libs/kube/auth/src/delegated.ts");
+const cadvisor = constantsOf("apps/kubelet/src/resources/cadvisor-collector.ts");
 
 export const controlPlane: Statements = {
   "reference/security.md": [
@@ -55,36 +72,44 @@ export const controlPlane: Statements = {
     states`with ${work.number("watchersPerSeat")} or more watchers | up to ${work.number("requestSeatsMax")}`,
     states`over ${ceiling.number("loopDelayMaxMs")} late`,
     states`halved, down to ${ceiling.number("ceilingSeatsMin")}`,
+    states`source address up to ${bodies.number("unidentifiedBytesMax")}`,
   ],
   "reference/controllers.md": [
-    states`StatefulSet | ${replicaSet.number("burstReplicasMax")} pods`,
-    states`DaemonSet | ${daemonSet.number("burstMax")} pods`,
     states`back off from ${daemonSets.number("backoffFirstMs")} to ${daemonSets.number("backoffMaxMs")}`,
-    states`Job | ${replicaSet.number("burstReplicasMax")} pods`,
     states`back-off from ${job.number("firstMs")} to ${job.number("maxMs")}`,
     states`new kinds every ${collector.number("discoveryIntervalMs")}`,
-    states`deleted after ${podCollector.number("quarantineMs")}`,
-    states`to ${podCollector.number("quarantineMs") + podCollector.number("roundMs")}, and so`,
     states`finished pods beyond ${podGarbage.number("terminatedPodsMax")}`,
-    states`every ${quota.number("recountMs")}; those of custom resources every ${quota.number("customRecountMs")}`,
-    states`holds ${slices.number("endpointsPerSliceMax")} endpoints`,
-    states`Endpoints object ${endpoints.number("endpointsAddressesMax")} addresses`,
     states`burst of ${events.number("burst")}, then one every ${events.number("refillMs")}`,
     states`node-monitor-grace-period | ${manager.text("--node-monitor-grace-period")} |`,
-    states`rate | ${manager.number("--node-eviction-rate")}, ${manager.number("--secondary-node-eviction-rate")}`,
-    states`| ${manager.number("--unhealthy-zone-threshold")}, ${manager.number("--large-cluster-size-threshold")} | | horizontal`,
     states`sync-period | ${manager.text("--horizontal-pod-autoscaler-sync-period")} |`,
     states`stabilization | ${manager.text("--horizontal-pod-autoscaler-downscale-stabilization")} |`,
+    states`deletion cost | ${replicaSet.number("burstReplicasMax")} pods`,
+    states`retention, rollback | ${replicaSet.number("burstReplicasMax")} pods`,
+    states`managedBy | ${replicaSet.number("burstReplicasMax")} pods`,
+    states`OnDelete, rollback | ${daemonSet.number("burstMax")} pods`,
+    states`deleted node after ${podCollector.number("quarantineMs")}`,
+    states`to ${podCollector.number("quarantineMs") + podCollector.number("roundMs")}, and the oldest`,
+    states`retrying after ${namespaces.number("retryFirstMs")} to ${namespaces.number("retryMaxMs")}`,
+    states`deletion, ${quota.number("settleMs")} after a charge`,
+    states`every ${quota.number("recountMs")}; custom resources every ${quota.number("customRecountMs")}`,
+    states`| ${slices.number("endpointsPerSliceMax")} endpoints per slice`,
+    states`; ${endpoints.number("endpointsAddressesMax")} addresses per Endpoints`,
+    states`| node-eviction-rate | ${manager.number("--node-eviction-rate")}`,
+    states`secondary-node-eviction-rate | ${manager.number("--secondary-node-eviction-rate")}`,
+    states`unhealthy-zone-threshold | ${manager.number("--unhealthy-zone-threshold")}`,
+    states`large-cluster-size-threshold | ${manager.number("--large-cluster-size-threshold")}`,
   ],
   "reference/scheduler.md": [
     states`Above ${planner.number("sampleNodesMin")} nodes`,
     states`help it, or after ${queue.number("unschedulableMaxMs")}`,
     states`back-off from ${queue.number("initialMs")} to ${queue.number("maxMs")}`,
-    states`gives up, or after ${profile.number("bindTimeoutSeconds") * secondMs}`,
+    states`annotation, or after ${profile.number("bindTimeoutSeconds") * secondMs}`,
+    states`until a read, ${executor.number("confirmTimeoutMs")} later`,
   ],
   "internals/consensus.md": [
     states`counts half after ${silence.number("delayHalfLifeMs")}`,
     states`a leader's first ${silence.number("newLeaderMs")}`,
+    states`none follows within ${raft.number("commitNoticeDelayMs")}`,
   ],
   "internals/client-failover.md": [
     states`changes every ${standby.number("refreshMsMin")}, or every ${standby.number("refreshMsMax")}`,
@@ -93,19 +118,46 @@ export const controlPlane: Statements = {
     states`or for ${fencing.number("doubtfulTakeoverAfterMs")} while most`,
     states`then waits ${fencing.number("survivorTakeoverAfterMs")} instead`,
     states`renewing every ${fencing.number("alertPeriodMs")}, until ${fencing.number("alertAfterReturnMs")} after`,
+    states`Every ${proxy.number("refreshIntervalMs")}, triarch proxy`,
   ],
   "internals/store.md": [
     states`A store of ${indexSaver.number("unsavedBytesMin")} or more`,
-    states`background from ${rowCheck.number("delayMsMin")} on`,
     states`and ${space.number("leaseCostBytes")} bytes per lease`,
     states`logged at ${space.number("warnFraction")}`,
     states`clears after ${space.number("clearHoldMs")} below ${space.number("clearFraction")}`,
-    states`quota by ${space.number("reserveFraction")}, at least ${space.number("reserveBytesMin")}`,
     states`Below ${disk.number("headroomBytesMax")} of free space`,
     states`taken over ${disk.number("slowSyncMs")} for ${disk.number("slowForMs")}`,
+    states`That check begins ${rowCheck.number("delayMsMin")} after`,
+    states`for deletion | ${space.number("reserveFraction")}, at least ${space.number("reserveBytesMin")}`,
+    states`at most ${space.number("headroomFractionMax")} of the quota`,
+    states`hashes, by default every ${storeLimits.number("hashCheckIntervalMs")}`,
+    states`token expires ${simpleTokens.number("simpleTokenTtlMs")} after`,
+    states`it compacts every ${compaction.number("retentionMs")}`,
+    states`between ${compaction.number("retentionMs")} and ${2 * compaction.number("retentionMs")} of history`,
   ],
   "internals/adr/0008-one-ipaddress-object-per-service-ip.md": [
-    states`gets after ${clusterIps.number("staleAfterMs")}`,
+    states`allocation is ${clusterIps.number("staleAfterMs")} old`,
   ],
-  "internals/adr/0014-hot-path-and-memory.md": [states`flusher waits ${flusher.number("flushPauseMs")}`],
+  "internals/adr/0014-hot-path-and-memory.md": [
+    states`flusher waits ${flusher.number("flushPauseMs")}`,
+    states`Blocks are ${level.number("blockBytes")}`,
+    states`in messages of ${bridge.number("messageBytesMax")}`,
+  ],
+  "reference/metrics.md": [
+    states`review is cached for ${delegated.number("allowedTtlMs")}`,
+    states`serves that result for ${cadvisor.number("collectionCacheMs")}`,
+    states`${labelSetsMax.served} sets of served requests and ${labelSetsMax.failed}`,
+  ],
+  "guides/troubleshooting.md": [
+    states`keeps ${compaction.number("retentionMs") / (60 * secondMs)} to ${2 * compaction.number("retentionMs")}`,
+  ],
+  "internals/architecture.md": [
+    states`Every ${reconciler.number("settledIntervalMs")}, and more often`,
+    states`After ${caches.number("freshWaitMs")}, a list`,
+    states`bookmarks every ${watchCache.number("bookmarkPeriodMs")}`,
+  ],
+  "internals/adr/0012-requests-begin-in-cohorts.md": [
+    states`at most ${cohorts.number("cohortRequestsMax")} requests`,
+    states`a body above ${cohorts.number("cohortBodyBytesMax")}`,
+  ],
 };

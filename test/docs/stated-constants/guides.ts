@@ -12,6 +12,17 @@ const fencing = constantsOf("libs/control/failover/src/timing.ts");
 const mobility = constantsOf("libs/control/failover/src/pod-mobility.ts");
 const nodeCondition = constantsOf("libs/control/failover/src/node-condition.ts");
 const sessions = constantsOf("libs/ops/console/src/server/sessions.ts");
+const due = constantsOf("libs/ops/archive/src/policy/due.ts");
+const changes = constantsOf("libs/ops/archive/src/format/change-buffer.ts");
+const validator = constantsOf("libs/ops/recovery/src/row-validator.ts");
+const liveCluster = constantsOf("libs/ops/console/src/cluster/live-cluster.ts");
+const page = constantsOf("apps/console/src/live/connection.ts");
+const paging = constantsOf("libs/ops/console/src/topics/paging.ts");
+const backupTopics = constantsOf("libs/ops/console/src/topics/backup-topics.ts");
+const workloadTopics = constantsOf("libs/ops/console/src/topics/workload-topics.ts");
+const pool = constantsOf("libs/ops/pool-plan/src/node-pool.ts");
+const providerCalls = constantsOf("libs/ops/cluster-controllers/src/pools/provider-calls.ts");
+const execProvider = constantsOf("libs/ops/cluster-controllers/src/system/exec-provider.ts");
 
 export const guides: Statements = {
   "guides/backup-and-restore.md": [
@@ -28,9 +39,29 @@ export const guides: Statements = {
     states`up to ${archive.number("backlogBytesMax")} of changes wait`,
     states`holds at most ${archive.number("segmentBytesMax")} of changes`,
     states`with less than ${backupDirectory.number("freeBytesMin")} free. After ${archive.number("chainBytesMax")}`,
+    states`snapshot is retried after ${due.number("retryAfterFailureMs")}`,
+    states`Beyond ${changes.number("quietBytesMax")} they are written`,
+    states`up to ${validator.number("workersMax")} threads`,
   ],
   "reference/node-failover.md": [
     states`is evicted after ${mobility.number("defaultTolerationSeconds") * secondMs}`,
     states`lost again within ${nodeCondition.number("flappingMs")}`,
+  ],
+  "reference/console.md": [
+    states`requests ${liveCluster.number("lingerMs")} after the last page`,
+    states`closed after ${page.number("hiddenMsMax")}`,
+    states`has ${paging.number("rowsPerPage")} rows a page`,
+    states`at most ${backupTopics.number("rowsMax")} rows`,
+    states`its last ${workloadTopics.text("tailLines")} lines`,
+  ],
+  "reference/providers.md": [
+    states`replaceAfter | ${pool.text("replaceAfter")} |`,
+    states`maxReplacements | ${pool.number("maxReplacements")} |`,
+    states`joinTimeout | ${pool.text("joinTimeout")} |`,
+    states`idleAfter | ${pool.text("idleAfter")} |`,
+    states`drainTimeout | ${pool.text("drainTimeout")} |`,
+    states`provider.timeout | ${pool.text("providerTimeout")} |`,
+    states`SIGKILL after ${execProvider.number("stopGraceMs")}`,
+    states`list runs every ${providerCalls.number("listIntervalMs")}`,
   ],
 };

@@ -33,6 +33,9 @@ const announcer = constantsOf("apps/kube-proxy/src/announcer.ts");
 const dnsService = constantsOf("apps/controller-manager/src/controllers/dns-service.ts");
 const scraper = constantsOf("libs/kube/apiserver/src/resource-metrics/scraper.ts");
 const guard = constantsOf("libs/control/failover/src/timing.ts");
+const tokens = constantsOf("apps/kubelet/src/containers/config-source.ts");
+const podManager = constantsOf("apps/kubelet/src/pods/pod-manager.ts");
+const remoteFiles = constantsOf("apps/kubelet/src/volumes/remote-files.ts");
 
 export const nodes: Statements = {
   "reference/kubelet.md": [
@@ -51,10 +54,12 @@ export const nodes: Statements = {
     states`A plugin has ${provider.number("defaultTimeoutMs")}`,
     states`written only after ${nodeAgent.number("unchangedReportIntervalMs")}`,
     states`rotate at ${criLogs.number("logBytesMax")}`,
+    states`renewed at ${tokens.number("renewalShare")} of their lifetime`,
+    states`its version within ${docker.number("versionTimeoutMs")}`,
+    states`checks them every ${podManager.number("relistMs")}`,
   ],
   "reference/networking.md": [
     states`MTU less ${links.number("vxlanOverheadBytes")} bytes`,
-    states`Otherwise, or after ${paths.number("failuresMax")} failed probes`,
     states`or up to ${syncLoop.number("periodMaxMs")} with large tables`,
     states`source ranges exceed ${screening.number("frontendsMax")}`,
     states`endpoints exceed ${screening.number("endpointPortsMax")}`,
@@ -69,13 +74,17 @@ export const nodes: Statements = {
     states`up to ${forwarding.number("stubDomainsMax")} domains`,
     states`A domain has up to ${forwarding.number("serversTriedMax")} servers`,
     states`within ${dnsService.number("dnsServiceGraceMs")}, install CoreDNS`,
-    states`${policies.number("namespaceRulesMax")} rules per namespace and ${policies.number("nodeRulesMax")} in all`,
-    states`and ${policies.number("policyStepsMax")} selector comparisons`,
-    states`per policy and ${policies.number("namespaceStepsMax")}`,
-    states`they cache for ${scraper.number("cacheMs")}`,
+    states`is repeated every ${paths.number("settledDelayMs")}`,
+    states`and ${paths.number("failuresMax")} failures in a row`,
+    states`Rules of one namespace | ${policies.number("namespaceRulesMax")}`,
+    states`Rules of all namespaces | ${policies.number("nodeRulesMax")}`,
+    states`for one policy | ${policies.number("policyStepsMax")}`,
+    states`for one namespace | ${policies.number("namespaceStepsMax")}`,
+    states`cache it for ${scraper.number("cacheMs")}`,
   ],
   "internals/adr/0023-node-failover.md": [
     states`After ${guard.number("outageMs")} without a renewal`,
     states`and at least ${guard.number("leaseMsMin")}. stop is ${guard.number("stopMs")}`,
   ],
+  "reference/storage.md": [states`run ${remoteFiles.number("callsInFlightMax")} at a time`],
 };

@@ -1,4 +1,4 @@
-// The constants behind the pages on hosts and drills.
+// The constants behind the pages on hosts, operations, status and drills.
 import { constantsOf } from "../source-constants.ts";
 import { mebibyte, states, type Statements } from "../statements.ts";
 
@@ -14,14 +14,28 @@ const workerReplace = constantsOf("libs/ops/drill/src/worker-replace.ts");
 const plan = constantsOf("libs/ops/drill/src/plan-file.ts");
 const overload = constantsOf("libs/ops/drill/src/overload/overload.ts");
 const overloadChecks = constantsOf("libs/ops/drill/src/overload/checks.ts");
+const flood = constantsOf("libs/ops/drill/src/overload/flood-worker.ts");
+const steps = constantsOf("libs/ops/drill/src/running-drill.ts");
+const drillWindow = constantsOf("libs/ops/cluster-controllers/src/drills/drill-window.ts");
+const hangs = constantsOf("libs/ops/supervisor/src/processes/hang-detector.ts");
+const probes = constantsOf("libs/ops/host/src/peers/probes.ts");
+const members = constantsOf("libs/ops/admin/src/status/members.ts");
+const memberRules = constantsOf("libs/store/etcd-server/src/members/member-rules.ts");
+const rotation = constantsOf("libs/ops/host-plan/src/keys/plan-rotation.ts");
+const grants = constantsOf("libs/ops/host/src/run/admin-routes.ts");
+const manifests = constantsOf("libs/kube/apiserver/src/manifests/object-applier.ts");
 
 export const operations: Statements = {
   "reference/hosts.md": [
-    states`after ${chores.number("abandonedAfterMs")} without it`,
     states`agree within ${joins.number("clockSkewMaxMs")}`,
     states`fdatasync over ${environment.number("syncMedianMaxMs")}`,
     states`at most ${doctor.number("nodesPerHostMax")} nodes`,
     states`the last ${bundle.number("logBytesMax")} of each log`,
+    states`stays away for ${chores.number("abandonedAfterMs")}`,
+    states`Every ${hangs.number("probeIntervalMs")} the supervisor`,
+    states`silent for ${hangs.number("silenceFirstMs")}`,
+    states`consecutive hang, up to ${hangs.number("silenceMaxMs")}`,
+    states`a ${probes.number("downloadBytes")} download`,
   ],
   "reference/drills.md": [
     states`cut off for ${serverLoss.number("serverLossMsMin")}, or --hold up to ${faults.number("serverLossMsMax")}`,
@@ -31,5 +45,19 @@ export const operations: Statements = {
     states`sends ${overloadChecks.number("overloadFactor")} times that for ${overload.number("overloadMs")}`,
     states`grows by more than ${overloadChecks.number("memoryGrowthMaxMiB") * mebibyte}`,
     states`at least ${overloadChecks.number("throughputShareMin")} of the peak`,
+    states`times out after ${steps.number("stepTimeoutMs")}, or after ${steps.number("nodeTimeoutMs")}`,
+    states`waits ${workerReplace.number("replacedMsMax")} for its machine`,
+    states`patches ${overload.number("objectCount")} large`,
+    states`One request in ${flood.number("requestsPerWrite")}`,
+    states`with ${flood.number("closedLoopClients")} clients`,
+    states`no drill in the last ${drillWindow.number("marginMs")}`,
+    states`add up to ${plan.number("waitsMsMax")}`,
+  ],
+  "reference/status.md": [states`respond within ${members.number("responseTimeoutMs")}`],
+  "reference/operations.md": [
+    states`at most ${memberRules.number("learnersWithStandbysMax")} learners`,
+    states`previous one for ${rotation.number("rotationSettleMs")}`,
+    states`lasts at most ${grants.number("grantLifetimeMs")}`,
+    states`retried after at most ${manifests.number("retryDelayMsMax")}`,
   ],
 };
