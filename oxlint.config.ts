@@ -49,7 +49,7 @@ const folderOrders = {
     "schema",
     "generated",
   ],
-  "libs/ops/host-plan": ["lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
+  "libs/ops/host-plan": ["compat", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
   "libs/ops/archive": ["controller", "replay", "storage", "format", "catalog", "policy"],
   "libs/ops/console": ["server", "topics", "actions", "cluster"],
   "libs/ops/supervisor": ["faults", "control", "lasting", "processes"],

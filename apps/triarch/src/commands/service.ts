@@ -25,7 +25,7 @@ import {
   requireDataDirectory,
   settingsFromFlags,
 } from "@triarch/host-files";
-import { settingNames, settingsOf, type HostRole } from "@triarch/host-plan";
+import { settingNames, settingsOf, typedSettings, type HostRole } from "@triarch/host-plan";
 import { tryCommand } from "@triarch/machine";
 import { OperationError, printable, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
@@ -188,7 +188,7 @@ async function unitOf(
     command,
     paths: [...new Set([...used, ...targets])],
     awaitedFile,
-    needsDocker: (settings.runtime ?? "docker") === "docker" && (role === "agent" || settings.worker === "true"),
+    needsDocker: typedSettings(settings).runtime === "docker" && (role === "agent" || typedSettings(settings).worker),
   });
 }
 

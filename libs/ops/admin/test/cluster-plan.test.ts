@@ -11,7 +11,7 @@ const node = (i: number) => ({
   kubeletPort: 10250,
   podIp: `10.244.${i}.2`,
 });
-const cluster = { servers: [server(1), server(2)], nodes: [node(1), node(2)], vxlanPort: "8472" };
+const cluster = { servers: [server(1), server(2)], nodes: [node(1), node(2)], vxlanPort: 8472 };
 
 t.test("each failure gets its own cause", async (t) => {
   const probes = serverProbes("s1", cluster);

@@ -2,7 +2,7 @@
 // not be valid for the API or for another host. Everything is compared as TLS clients compare it: in canonical form.
 import { canonicalAddress, containsAddress } from "@triarch/apimachinery";
 import { apiServerNames } from "@triarch/host-files";
-import { setting, type HostRole, type Settings } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings, type HostRole, type Settings } from "@triarch/host-plan";
 import { HttpFailure } from "@triarch/supervisor";
 
 /** The names that a host has or requests. */
@@ -78,17 +78,17 @@ function requireUsableAddress({ address }: HostIdentity, settings: Settings, oth
   const sharesMachine = others.some((other) => other.role === "server" && isIn(loopbackRanges, other.address));
   if (isIn(loopbackRanges, address) && !sharesMachine)
     throw unusable("is a loopback address, and the servers' are not");
-  for (const range of ["service-cidr", "cluster-cidr"] as const) {
-    if (isIn(setting(settings, range).split(","), address)) throw addressInUse(address, `--${range}`);
+  for (const { name: range, cidrs } of clusterNetworks(settings)) {
+    if (isIn(cidrs, address)) throw addressInUse(address, `--${range}`);
   }
 }
 
 /** Names that lead to Services, pods, the local machine or the identity provider, and addresses of other hosts. */
 function isReservedName({ name, address }: HostIdentity, settings: Settings): boolean {
-  const domain = setting(settings, "cluster-domain");
+  const domain = typedSettings(settings).clusterDomain;
   const suffixes = [".svc", ".localhost", `.svc.${domain}`, `.pod.${domain}`];
   if (suffixes.some((suffix) => name.endsWith(suffix)) || name.includes(".svc.")) return true;
-  if (name === URL.parse(setting(settings, "oidc-issuer-url"))?.hostname) return true;
+  if (name === URL.parse(typedSettings(settings).oidcIssuerUrl ?? "")?.hostname) return true;
   return canonicalAddress(name) !== undefined && name !== address;
 }
 

@@ -33,13 +33,11 @@ export { type HostReport } from "./model/report.ts";
 export { planRollout, settingsTargetOf, turnMsMax, type RolloutStatus } from "./rollout/plan-rollout.ts";
 export { type HostRole } from "./settings/role.ts";
 export {
-  isEnabled,
   isFileSetting,
   isList,
   setting,
   settingList,
   settingNames,
-  settingNumber,
   settingsOf,
   settingTable,
   type Setting,
@@ -55,6 +53,7 @@ export {
   shareableNames,
   type SharedSettings,
 } from "./settings/shared-settings.ts";
+export { clusterNetworks, typedSettings, type TypedSettings } from "./settings/typed-settings.ts";
 export { turnHolder, type OperationProgress, type OperationsStatus } from "./model/operations.ts";
 export { virtualIpUrl } from "./model/virtual-ip.ts";
 export {
@@ -96,3 +95,4 @@ export {
   type RotationRequest,
   type RotationView,
 } from "./keys/plan-rotation.ts";
+export * from "./compat/setting-readers.ts";

@@ -2,7 +2,7 @@
 // worker with its own routes and iptables, and the masters' addresses on the bridge. Plans are lists of commands, so that
 // they can be read and tested; all names carry the cluster id.
 import { advertisedApiPort, namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { tryCommand, CommandError, runCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { trustInFirewalld } from "./host-firewall.ts";
@@ -26,7 +26,7 @@ function hostRules(spec: ClusterSpec): readonly (readonly string[])[] {
   const bridge = bridgeName(spec.clusterId);
   const comment = ["-m", "comment", "--comment", `triarch ${spec.clusterId}`];
   const nodes = `${networks.nodePrefix}.0/24`;
-  const tunnelPort = setting(spec.settings ?? {}, "vxlan-port");
+  const tunnelPort = String(typedSettings(spec.settings ?? {}).vxlanPort);
   // Docker sets the policy of FORWARD to DROP, and bridged frames pass it too.
   return [
     ["FORWARD", "-i", bridge, ...comment, "-j", "ACCEPT"],

@@ -13,7 +13,7 @@ import {
   type DirectoryOf,
   type SupervisedDirectory,
 } from "@triarch/host-files";
-import { setting, settingList, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+import { typedSettings, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 
 /** Names a cluster. A kubeconfig takes precedence over the data directory. */
@@ -68,14 +68,14 @@ export async function openAdminAccess(
   const directory = await requireDataDirectory(dataDir, ["local", "server"], { platform });
   const { spec, paths } = directory;
   const { settings = {} } = spec;
-  const [encryptionFile] = settingList(settings, "encryption-provider-config");
+  const encryptionFile = typedSettings(settings).encryptionProviderConfig;
   let storeTls = await etcdTls(paths, { platform });
   return {
     platform: platform,
     target: { dataDir },
     directory,
     clusterId: spec.clusterId,
-    runtime: "role" in spec ? setting(settings, "runtime") : spec.runtime,
+    runtime: "role" in spec ? typedSettings(settings).runtime : spec.runtime,
     servers: serversOf(directory),
     settings,
     snapshotsDir: join(paths.root, "snapshots"),

@@ -2,7 +2,7 @@
 import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
 import { withoutReplacedKeys, type RecoveryRecipient } from "@triarch/backup";
 import { readKeyring } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { readRecords } from "../snapshots/records.ts";
@@ -22,7 +22,7 @@ export async function replaceExposedSecretsKey(
   options: Pick<RotationOptions, "progress" | "signal">,
 ): Promise<boolean> {
   const cluster = await openCluster(target, { platform });
-  if (setting(cluster.settings, "encryption-provider-config") !== "") return false;
+  if (typedSettings(cluster.settings).encryptionProviderConfig !== undefined) return false;
   for (let rotations = 0; rotations < rotationsMax; rotations++) {
     const { current } = await cluster.readSecretsKeys();
     if (current === undefined || !exposed.includes(current)) break;

@@ -4,7 +4,7 @@ import type { ClusterConnection } from "@triarch/access";
 import { hostAddresses, type Node } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
 import { callPeer, type LedgerResponse } from "@triarch/host";
-import { addressOf, hostPort, setting } from "@triarch/host-plan";
+import { addressOf, hostPort, typedSettings } from "@triarch/host-plan";
 import { isCode } from "@triarch/operation";
 import { revokedSerials } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
@@ -83,7 +83,7 @@ async function listHosts(cluster: ClusterConnection): Promise<readonly Host[]> {
   await using cleanup = new AsyncDisposableStack();
   const client = cleanup.adopt(await cluster.connect("triarch-revoke", timeoutMs), (opened) => opened.close());
   const [hosts, nodes] = await Promise.all([readHosts(client), client.list<Node>(resourceRefs.nodes)]);
-  const port = setting(cluster.settings, "port");
+  const { port } = typedSettings(cluster.settings);
   const servers = hosts
     .filter(({ role }) => role === "server")
     .map(({ name, address }) => serverAt({ name, apiUrl: `https://${hostPort(address, port)}` }));

@@ -4,7 +4,7 @@ import { ApiError, TransportError, type KubeClient } from "@triarch/client";
 import {
   rotatedKeys,
   rotationOperation,
-  setting,
+  typedSettings,
   type RotationProgress,
   type RotationRequest,
 } from "@triarch/host-plan";
@@ -156,7 +156,7 @@ async function requireRotatable(
   cluster: ClusterConnection,
   { keys, stopAfter }: Omit<RotationRequest, "id">,
 ): Promise<void> {
-  if (keys.includes("secrets") && setting(cluster.settings, "encryption-provider-config") !== "") {
+  if (keys.includes("secrets") && typedSettings(cluster.settings).encryptionProviderConfig !== undefined) {
     throw usageError(
       "this cluster's keys for Secrets come from encryption-provider-config",
       "change that file with `triarch config set`",

@@ -2,7 +2,7 @@
 import { MemberAccess, type ClusterConnection } from "@triarch/access";
 import { countSecretsByKey } from "@triarch/cluster-controllers";
 import { secretsKeysText } from "@triarch/host-files";
-import { setting, type RotationProgress } from "@triarch/host-plan";
+import { typedSettings, type RotationProgress } from "@triarch/host-plan";
 import { readRotation } from "./rotation.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
@@ -29,7 +29,7 @@ export async function readEncryptionStatus(cluster: ClusterConnection): Promise<
     deploymentOf(cluster).readReports(),
     readRotation(cluster),
   ]);
-  const isCustom = setting(cluster.settings, "encryption-provider-config") !== "";
+  const isCustom = typedSettings(cluster.settings).encryptionProviderConfig !== undefined;
   const names = new Set([...keys.map(({ name }) => name), ...counts.keys()]);
   return {
     mode: isCustom ? "custom" : current === undefined ? "disabled" : "enabled",

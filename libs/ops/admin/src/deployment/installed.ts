@@ -1,9 +1,8 @@
 // A cluster of `triarch server` and `triarch agent`, reached through its supervisors' ports.
 import type { ClusterConnection } from "@triarch/access";
 import type { BackupPolicy } from "@triarch/archive";
-import { parseDurationMs } from "@triarch/base";
 import { callPeer, type FilesMessage } from "@triarch/host";
-import { setting, settingNumber } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { readServerReports } from "../cluster/reports.ts";
 import { awaitRevocation } from "../credentials/revocation-reach.ts";
@@ -25,9 +24,8 @@ export function installedDeployment(cluster: ClusterConnection): Deployment {
 }
 
 function policyOfSettings({ settings, snapshotsDir }: ClusterConnection): BackupPolicy | undefined {
-  const intervalMs = parseDurationMs(setting(settings, "snapshot-interval"));
-  const keepCount = settingNumber(settings, "snapshot-retention");
-  if (!intervalMs) return undefined;
+  const { snapshotIntervalMs: intervalMs, snapshotRetention: keepCount } = typedSettings(settings);
+  if (intervalMs === 0) return undefined;
   return { intervalMs, directory: snapshotsDir, usesDataDirectory: true, keepCount, compress: true };
 }
 

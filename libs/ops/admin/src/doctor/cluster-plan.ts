@@ -13,7 +13,7 @@ export interface ProbedNode {
 export interface ProbedCluster {
   readonly servers: readonly ServerEndpoint[];
   readonly nodes: readonly ProbedNode[];
-  readonly vxlanPort: string;
+  readonly vxlanPort: number;
 }
 
 export interface PlannedProbe extends Probe {

@@ -4,7 +4,7 @@ import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarc
 import { hostAddresses, type Node, type Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
-import { setting, type ServerEndpoint } from "@triarch/host-plan";
+import { typedSettings, type ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
@@ -101,7 +101,7 @@ function probedCluster(
   return {
     servers: deploymentOf(cluster).supervisors,
     nodes: probed,
-    vxlanPort: setting(cluster.settings, "vxlan-port"),
+    vxlanPort: typedSettings(cluster.settings).vxlanPort,
   };
 }
 
@@ -168,7 +168,7 @@ async function checkServer(
 async function checkWorkers(options: PodOptions, cluster: ClusterConnection, probed: ProbedCluster): Promise<Check[]> {
   const workers = probed.nodes.filter(({ podIp }) => podIp !== undefined);
   const plans = workers.map(({ name }) => ({ name, probes: workerProbes(name, probed) }));
-  const domain = setting(cluster.settings, "cluster-domain");
+  const domain = typedSettings(cluster.settings).clusterDomain;
   const fromMs = cluster.platform.clock.nowMs();
   const pods = await runPods(
     cluster.platform,

@@ -1,7 +1,7 @@
 // Which server holds the virtual IP, as the servers report it themselves.
 import type { ClusterConnection } from "@triarch/access";
 import { probeVirtualIp } from "@triarch/host";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import type { StatusProblem } from "./facts.ts";
 import { responseTimeoutMs } from "./members.ts";
 
@@ -15,8 +15,8 @@ export interface VirtualIpStatus {
 
 /** @returns undefined if the cluster has no virtual IP */
 export async function readVirtualIp(cluster: ClusterConnection): Promise<VirtualIpStatus | undefined> {
-  const address = setting(cluster.settings, "virtual-ip");
-  if (address === "") return undefined;
+  const address = typedSettings(cluster.settings).virtualIp;
+  if (address === undefined) return undefined;
   const { caPem } = await cluster.adminTls();
   const responses = await Promise.all(
     cluster.servers.map(async ({ name, apiUrl }) => {

@@ -9,7 +9,7 @@ import {
   planRotation,
   retiring,
   rotationOperation,
-  setting,
+  typedSettings,
   withoutExpiredKeys,
   type Keyring,
   type RotationProgress,
@@ -139,7 +139,8 @@ function problemOf({ id, keys }: RotationRequest, { rotation }: Keyring, { topol
   if (rotation?.id === id) return undefined;
   if (rotation !== undefined && rotation.phase !== "retire")
     return `the rotation ${rotation.id} of ${rotation.keys.join(", ")} has not finished`;
-  const hasOwnKeys = keys.includes("secrets") && setting(topology.settings, "encryption-provider-config") !== "";
+  const hasOwnKeys =
+    keys.includes("secrets") && typedSettings(topology.settings).encryptionProviderConfig !== undefined;
   return hasOwnKeys ? "the keys of Secrets come from encryption-provider-config" : undefined;
 }
 

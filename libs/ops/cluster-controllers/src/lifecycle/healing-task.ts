@@ -1,6 +1,6 @@
 // Runs `planHealing` on the leader: finds the voters that are down, changes the members, and cleans up.
 import { revokedRecord } from "@triarch/auth";
-import { assertNever, parseDurationMs } from "@triarch/base";
+import { assertNever } from "@triarch/base";
 import type { HostRegistry } from "@triarch/enrollment";
 import {
   ConditionTimers,
@@ -9,7 +9,7 @@ import {
   lifecycleProgress,
   planHealing,
   serverFacts,
-  setting,
+  typedSettings,
   type HealingAction,
   type HealingView,
   type ServerFacts,
@@ -32,7 +32,7 @@ export class HealingTask implements LeaderTask {
       down: await downVoters(pass, servers),
       excused: excusedHosts(cluster.status ?? {}),
       mayTakeTurn,
-      replaceAfterMs: parseDurationMs(setting(topology.settings, "server-replace-after")) ?? 0,
+      replaceAfterMs: typedSettings(topology.settings).serverReplaceAfterMs,
     };
     const agesMs = this.#timers.observe(healingConditions(view), pass.clock.monotonicMs());
     const { cleanUp, progress, action } = planHealing(view, agesMs);

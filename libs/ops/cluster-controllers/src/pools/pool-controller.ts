@@ -4,7 +4,7 @@ import { drainStep, setUnschedulable, ifExists, objectKey } from "@triarch/acces
 import { randomSuffix, type Node } from "@triarch/apimachinery";
 import { generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { ConditionTimers, setting, virtualIpUrl } from "@triarch/host-plan";
+import { ConditionTimers, typedSettings, virtualIpUrl } from "@triarch/host-plan";
 import { objectsGroup, objectRefs } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
 import {
@@ -189,7 +189,7 @@ function providerOf(
   deployment.requireJoinable();
   const { clusterId, settings } = topology;
   const names = { name, pool: metadata.name, clusterId, prefix: machinePrefix(metadata.name, clusterId) };
-  return programs.provider({ ...names, parameters, providersDir: setting(settings, "providers-dir") });
+  return programs.provider({ ...names, parameters, providersDir: typedSettings(settings).providersDir ?? "" });
 }
 
 /** Conditional, so that a server that no longer leads cannot act on an old status. */

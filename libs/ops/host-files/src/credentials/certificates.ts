@@ -1,5 +1,4 @@
 // Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
-import { parseDurationMs } from "@triarch/base";
 import { renderKubeconfig } from "@triarch/client";
 import {
   dayMs,
@@ -13,7 +12,7 @@ import {
   writePrivateFile,
   type KeyPair,
 } from "@triarch/pki";
-import { setting, type Keyring, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
@@ -135,7 +134,7 @@ export async function requireKeyPair(
 
 /** The lifetime of leaf certificates. */
 export function certificateLifetimeMs(settings: Settings): number {
-  return parseDurationMs(setting(settings, "certificate-lifetime")) ?? 365 * dayMs;
+  return typedSettings(settings).certificateLifetimeMs || 365 * dayMs;
 }
 
 /** Writes a private file durably, unless it already has this content. */

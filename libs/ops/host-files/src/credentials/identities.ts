@@ -3,7 +3,7 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { CertificateNames } from "@triarch/pki";
-import { setting, settingList, type Settings } from "@triarch/host-plan";
+import { settingList, typedSettings, type Settings } from "@triarch/host-plan";
 import type { caNames } from "../specs/bundle.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import { serviceAddress, type MasterPlan, type Topology } from "../topology/topology.ts";
@@ -47,12 +47,12 @@ export function apiServerNames(settings: Settings): readonly string[] {
     "kubernetes",
     "kubernetes.default",
     service,
-    `${service}.${setting(settings, "cluster-domain")}`,
+    `${service}.${typedSettings(settings).clusterDomain}`,
   ];
   return [
     ...builtIn,
     serviceAddress(settings, 1),
-    ...settingList(settings, "tls-san"),
+    ...typedSettings(settings).tlsSan,
     ...settingList(settings, "virtual-ip"),
   ];
 }

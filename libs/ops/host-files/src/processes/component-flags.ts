@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { guardPort } from "@triarch/apimachinery";
 import { guardFolder } from "@triarch/failover";
-import { setting, settingList } from "@triarch/host-plan";
+import { setting, settingList, typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { kubeconfigOf } from "../credentials/identities.ts";
 import { nodeFailoverMs } from "../settings/node-failover.ts";
@@ -44,7 +44,7 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
     "dns-service-ip": serviceAddress(settings, 10),
     "load-balancer-pool": settings["load-balancer-pool"],
     "node-failover": nodeFailoverMs(settings) && settings["node-failover"],
-    ...(settings.timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
+    ...(typedSettings(settings).timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
   };
 }
 
@@ -78,7 +78,7 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "tls-key": join(paths.pki, `${worker.name}-kubelet-server.key`),
     "client-ca": join(paths.pki, "ca.crt"),
     "cluster-dns": serviceAddress(settings, 10),
-    "cluster-domain": setting(settings, "cluster-domain"),
+    "cluster-domain": typedSettings(settings).clusterDomain,
     "resolv-conf": settings["resolv-conf"],
     "reserved-ports": reservedPorts(topology, worker),
     "vxlan-port": settings["vxlan-port"],
@@ -90,7 +90,7 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "image-credential-provider-config": settings["image-credential-provider-config"],
     "image-credential-provider-bin-dir": settings["image-credential-provider-bin-dir"],
     "provider-id": settings["provider-id"],
-    ...(settings.timing === "fast" ? { "lease-period": 1 } : {}),
+    ...(typedSettings(settings).timing === "fast" ? { "lease-period": 1 } : {}),
   };
 }
 
@@ -183,9 +183,9 @@ function routingFlags({ settings, urls }: Topology): Flags {
     "server-ip": [...serverHosts.filter((host) => isIP(host) !== 0), ...settingList(settings, "virtual-ip")],
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "service-cidr": setting(settings, "service-cidr"),
-    "cluster-domain": setting(settings, "cluster-domain"),
+    "cluster-domain": typedSettings(settings).clusterDomain,
     "resolv-conf": settings["resolv-conf"],
-    ...(settings["pod-routing"] === "none"
+    ...(typedSettings(settings).podRouting === "none"
       ? { "network-policy": "false" }
       : { "node-routes": true, "pod-routing": settings["pod-routing"], "vxlan-port": settings["vxlan-port"] }),
   };

@@ -1,7 +1,7 @@
 // The configuration file of a master, as `triarch server --config` reads it. Undefined keys are not written.
 import { join } from "node:path";
-import { assertDefined, parseDurationMs } from "@triarch/base";
-import { setting, settingList, settingNumber, type Settings } from "@triarch/host-plan";
+import { assertDefined } from "@triarch/base";
+import { setting, typedSettings, type Settings } from "@triarch/host-plan";
 import { secretsKeysName } from "../credentials/keyring-files.ts";
 import type { MasterPlan, Topology } from "../topology/topology.ts";
 
@@ -28,7 +28,7 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
     serviceAccounts: {
       keyFile: pki("sa.key"),
       issuer: settings["service-account-issuer"],
-      verificationKeyFiles: [pki("sa.pub"), ...settingList(settings, "service-account-key-file")],
+      verificationKeyFiles: [pki("sa.pub"), ...typedSettings(settings).serviceAccountKeyFile],
     },
     kubeletClient: { ...pair("kubelet-client"), caFile: pki("ca.crt") },
     frontProxy: { ...pair("front-proxy-client"), caFile: pki("front-proxy-ca.crt") },
@@ -40,7 +40,7 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
       urlsFile: master.peerUrlsFile,
     },
     serviceCidr: setting(settings, "service-cidr"),
-    defaultTolerationSeconds: settings.timing === "fast" ? 10 : undefined,
+    defaultTolerationSeconds: typedSettings(settings).timing === "fast" ? 10 : undefined,
     encryption: { configFile, keysFile: pki(secretsKeysName) },
     audit: policyFile && { policyFile, logFile: paths.log(`${master.name}-audit`) },
     oidc: settings["oidc-issuer-url"] && oidcSection(settings),
@@ -76,10 +76,6 @@ function accessSections(settings: Settings): object {
 }
 
 function oidcSection(settings: Settings): object {
-  const claims = settingList(settings, "oidc-required-claim").map((claim) => {
-    const separator = claim.indexOf("=");
-    return [claim.slice(0, separator), claim.slice(separator + 1)] as const;
-  });
   return {
     issuerUrl: settings["oidc-issuer-url"],
     clientId: settings["oidc-client-id"],
@@ -88,16 +84,15 @@ function oidcSection(settings: Settings): object {
     usernamePrefix: settings["oidc-username-prefix"],
     groupsClaim: settings["oidc-groups-claim"],
     groupsPrefix: settings["oidc-groups-prefix"],
-    requiredClaims: Object.fromEntries(claims),
+    requiredClaims: Object.fromEntries(typedSettings(settings).oidcRequiredClaim),
     signingAlgorithms: settings["oidc-signing-algs"],
   };
 }
 
 function storeSection({ paths, settings, clusterId, isLocal }: Topology): object {
   const every = setting(settings, "snapshot-interval");
-  const keep = settingNumber(settings, "snapshot-retention");
-  const snapshots = parseDurationMs(every) ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
-  const quotaBytes = settingNumber(settings, "quota-backend-bytes") || undefined;
+  const { snapshotIntervalMs, snapshotRetention: keep, quotaBackendBytes: quotaBytes } = typedSettings(settings);
+  const snapshots = snapshotIntervalMs > 0 ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
   const kind = isLocal ? "local" : "server";
   const installation = { clusterId, kind, directory: paths.snapshots, bundleFile: paths.bundleDescription };
   return { snapshots, quotaBytes, installation };

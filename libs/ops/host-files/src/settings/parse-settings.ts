@@ -19,6 +19,7 @@ import {
   settingList,
   settingNames,
   settingTable,
+  typedSettings,
   type SettingName,
   type Settings,
   type SettingType,
@@ -125,12 +126,16 @@ export function mergeSettings(stored: Settings | undefined, given: Settings): Se
 }
 
 function checkConsistency(settings: Settings): void {
-  const ranges = (name: SettingName) =>
-    setting(settings, name)
-      .split(",")
-      .flatMap((cidr) => parseIpRange(cidr) ?? []);
-  for (const pods of ranges("cluster-cidr")) {
-    const services = ranges("service-cidr").find(({ family }) => family === pods.family);
+  const {
+    clusterCidr,
+    serviceCidr,
+    nodeCidrMaskSize: maskSize = 24,
+    certificateLifetimeMs,
+    watchdogDevice,
+  } = typedSettings(settings);
+  const ranges = (cidrs: readonly string[]) => cidrs.flatMap((cidr) => parseIpRange(cidr) ?? []);
+  for (const pods of ranges(clusterCidr)) {
+    const services = ranges(serviceCidr).find(({ family }) => family === pods.family);
     if (
       services !== undefined &&
       pods.first < services.first + services.size &&
@@ -138,17 +143,15 @@ function checkConsistency(settings: Settings): void {
     ) {
       throw usageError("--cluster-cidr and --service-cidr overlap");
     }
-    const maskSize = Number(settings["node-cidr-mask-size"] ?? 24);
     if (pods.family === "IPv4" && (maskSize > 30 || pods.size < 2 ** (32 - maskSize))) {
       throw usageError(`--node-cidr-mask-size ${maskSize} must be between the prefix length of --cluster-cidr and 30`);
     }
   }
-  if ((parseDurationMs(setting(settings, "certificate-lifetime")) ?? 0) < 10_000)
-    throw usageError("--certificate-lifetime must be at least 10s");
+  if (certificateLifetimeMs < 10_000) throw usageError("--certificate-lifetime must be at least 10s");
   const failoverMs = nodeFailoverMs(settings);
   if (failoverMs !== undefined && (failoverMs < 5_000 || failoverMs > 300_000))
     throw usageError("--node-failover must be between 5s and 5m", "use 10s, or 0 to turn it off");
-  if (!/^(\/|$)/.test(setting(settings, "watchdog-device")))
+  if (watchdogDevice?.startsWith("/") === false)
     throw usageError("--watchdog-device must be an absolute path, such as /dev/watchdog");
   if (!settings["image-credential-provider-config"] !== !settings["image-credential-provider-bin-dir"])
     throw usageError("--image-credential-provider-config and --image-credential-provider-bin-dir need each other");
@@ -175,8 +178,8 @@ function checkWebhooks(settings: Settings): void {
 }
 
 function checkAdmission(settings: Settings): void {
-  const enable = settingList(settings, "enable-admission-plugins");
-  const problem = admissionChoiceProblem({ enable, disable: settingList(settings, "disable-admission-plugins") });
+  const enable = typedSettings(settings).enableAdmissionPlugins;
+  const problem = admissionChoiceProblem({ enable, disable: typedSettings(settings).disableAdmissionPlugins });
   if (problem !== undefined) throw usageError(`--${problem.list}-admission-plugins ${problem.message}`);
   if (enable.includes("EventRateLimit") && !settings["admission-control-config-file"])
     throw usageError("EventRateLimit needs its limits in --admission-control-config-file");

@@ -1,6 +1,6 @@
 // Validates `virtual-ip` from the settings alone. Each server also compares it with its interfaces.
 import { containsAddress, parseAddressPool, parseIpRange } from "@triarch/apimachinery";
-import { setting, type Settings } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings, type Settings } from "@triarch/host-plan";
 import { usageError, type OperationError } from "@triarch/operation";
 
 /** Unspecified, loopback, link-local, multicast and reserved addresses. */
@@ -8,17 +8,17 @@ const unusableRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0
 
 /** @throws OperationError "usage" */
 export function checkVirtualIp(settings: Settings): void {
-  const address = setting(settings, "virtual-ip");
+  const { virtualIp: address = "", loadBalancerPool = "" } = typedSettings(settings);
   const parsed = parseIpRange(address);
   if (parsed === undefined) return;
   const reject = (cause: string) =>
     usageError(`--virtual-ip ${address} ${cause}`, "choose an unused address in the servers' subnet");
   const isIn = (ranges: readonly string[]): boolean => ranges.some((cidr) => containsAddress(cidr, address));
   if (isIn(unusableRanges)) throw reject("is not a unicast address that other machines can reach");
-  for (const name of ["cluster-cidr", "service-cidr"] as const) {
-    if (isIn(setting(settings, name).split(","))) throw reject(`is inside --${name}`);
+  for (const { name, cidrs } of clusterNetworks(settings)) {
+    if (isIn(cidrs)) throw reject(`is inside --${name}`);
   }
-  for (const { family, first, last } of parseAddressPool(setting(settings, "load-balancer-pool")) ?? []) {
+  for (const { family, first, last } of parseAddressPool(loadBalancerPool) ?? []) {
     if (family === parsed.family && first <= parsed.first && parsed.first <= last)
       throw reject("is inside --load-balancer-pool");
   }

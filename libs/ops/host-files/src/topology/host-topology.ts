@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import { hostPort, isEnabled, setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
+import { hostPort, setting, typedSettings, virtualIpUrl } from "@triarch/host-plan";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
 import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
@@ -14,7 +14,7 @@ const healthPorts = { scheduler: 10_259, "controller-manager": 10_257, kubelet: 
 /** @param busyHealthPorts components whose usual health port is in this list get a random one */
 export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: readonly number[] = []): Topology {
   const { name, address: ip, settings, clusterId } = spec;
-  const runtime = settings.runtime === "hollow" || settings.runtime === "cri" ? settings.runtime : "docker";
+  const { runtime, kubeletPort } = typedSettings(settings);
   const component = (process: keyof typeof healthPorts): ComponentPlan => ({
     process,
     healthPort: busyHealthPorts.includes(healthPorts[process]) ? 0 : healthPorts[process],
@@ -26,7 +26,6 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
       ? [ownEndpoint(spec), ...spec.servers.filter((server) => server.name !== name)]
       : spec.servers;
   const api = servers.map((server) => server.apiUrl);
-  const kubeletPort = settingNumber(settings, "kubelet-port");
   const worker = {
     name,
     ip,
@@ -61,7 +60,7 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
 
 /** The API's URL at the virtual IP, unless this server has found that it does not respond. */
 export function usableVirtualIpUrl({ settings, silentVirtualIp }: HostSpec): string | undefined {
-  return setting(settings, "virtual-ip") === silentVirtualIp ? undefined : virtualIpUrl(settings);
+  return typedSettings(settings).virtualIp === silentVirtualIp ? undefined : virtualIpUrl(settings);
 }
 
 /** Hosts on loopback addresses share one machine, so none of them takes the usual ports. */
@@ -77,22 +76,22 @@ export async function busyHealthPorts(
 
 /** Whether the host runs a kubelet. */
 export function hasWorker({ role, settings }: HostOutline): boolean {
-  return role === "agent" || isEnabled(settings, "worker");
+  return role === "agent" || typedSettings(settings).worker;
 }
 
 /** Whether the host runs kube-proxy. */
 export function managesNetwork(host: HostOutline): boolean {
-  return host.settings.runtime !== "hollow" && (hasWorker(host) || !isLoopback(host.address));
+  return typedSettings(host.settings).runtime !== "hollow" && (hasWorker(host) || !isLoopback(host.address));
 }
 
 /** The address on which the master and the supervisor listen. */
 export function bindAddress({ address, settings }: HostOutline): string {
-  return setting(settings, "bind-address") || (isLoopback(address) ? address : isIPv6(address) ? "::" : "0.0.0.0");
+  return typedSettings(settings).bindAddress ?? (isLoopback(address) ? address : isIPv6(address) ? "::" : "0.0.0.0");
 }
 
 /** The supervisor's HTTPS port. Agents open it only for drills. */
 export function supervisorPort({ role, settings }: HostOutline): number | undefined {
-  return role === "server" || isEnabled(settings, "allow-faults") ? settingNumber(settings, "port") + 1 : undefined;
+  return role === "server" || typedSettings(settings).allowFaults ? typedSettings(settings).port + 1 : undefined;
 }
 
 export function isLoopback(address: string): boolean {
@@ -111,7 +110,7 @@ function masterPlan(spec: HostSpec, paths: HostPaths): Omit<MasterPlan, "schedul
     dataDir: paths.store,
     addresses: [...new Set([spec.address, "127.0.0.1"])],
     listen: { api: [listen("port")], etcd: listen("etcd-port"), peer: listen("peer-port") },
-    advertise: hostPort(spec.address, setting(spec.settings, "port")),
+    advertise: hostPort(spec.address, typedSettings(spec.settings).port),
     store: spec.store && { ...spec.store, members: spec.store.members.map(withOwnClientUrl) },
     peerUrlsFile: paths.peerUrls,
   };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { formatIp, parseIpRange } from "@triarch/apimachinery";
 import type { BundleDescription } from "@triarch/backup";
 import { assertDefined } from "@triarch/base";
-import { setting, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Settings } from "@triarch/host-plan";
 import type { ClusterPaths, Runtime } from "../specs/cluster-spec.ts";
 import type { StoreIdentity } from "../specs/host-spec.ts";
 
@@ -78,17 +78,14 @@ export interface Topology {
 
 /** An address of the primary Service range: offset 1 is the API, offset 10 is DNS. The range has at least 16 addresses. */
 export function serviceAddress(settings: Settings, offset: 1 | 10): string {
-  const range = assertDefined(
-    parseIpRange(setting(settings, "service-cidr").split(",")[0] ?? ""),
-    "service-cidr is valid",
-  );
+  const range = assertDefined(parseIpRange(typedSettings(settings).serviceCidr[0] ?? ""), "service-cidr is valid");
   return formatIp(range.family, range.first + BigInt(offset));
 }
 
 /** Undefined: the machine's own runtime, at its usual socket. */
 export function criEndpointOf({ settings }: Topology, { containerd }: WorkerPlan): string | undefined {
   if (containerd !== undefined) return `unix://${join(containerd.stateDir, "containerd.sock")}`;
-  return setting(settings, "container-runtime-endpoint") || undefined;
+  return typedSettings(settings).containerRuntimeEndpoint;
 }
 
 /** Log collectors read /var/log. The workers of a local cluster leave the machine's directories alone. */

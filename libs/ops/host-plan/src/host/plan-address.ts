@@ -3,7 +3,7 @@ import type { DesiredHost } from "../model/desired.ts";
 import { addressOf, type ServerEndpoint } from "../model/endpoint.ts";
 import { isStarted, type Peer } from "../model/observed.ts";
 import { blocked, recording, refused, type HostPlan, type HostView } from "../model/plan.ts";
-import { setting } from "../settings/settings.ts";
+import { typedSettings } from "../settings/typed-settings.ts";
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
 
 const formerAddressesMax = 8;
@@ -62,7 +62,8 @@ export function planAddress({ desired, observed }: HostView): HostPlan | undefin
  * nothing tells the two apart, so such a host waits too.
  */
 function isChosen({ address, settings: { values } }: DesiredHost): boolean {
-  return [setting(values, "advertise-address"), setting(values, "bind-address")].includes(address.current);
+  const { advertiseAddress, bindAddress } = typedSettings(values);
+  return [advertiseAddress, bindAddress].includes(address.current);
 }
 
 /**

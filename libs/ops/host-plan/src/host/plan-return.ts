@@ -1,8 +1,9 @@
 // A server that returns after a removal or a restore. The cluster's keys and settings may have changed meanwhile (I6).
 import type { Peer } from "../model/observed.ts";
 import { recording, starting, type HostPlan, type HostView, type Obstacle } from "../model/plan.ts";
-import { isEnabled, settingTable, type SettingName } from "../settings/settings.ts";
+import { settingTable, type SettingName } from "../settings/settings.ts";
 import { differingSettings, governedSettings } from "../settings/shared-settings.ts";
+import { typedSettings } from "../settings/typed-settings.ts";
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
 
 /** `--rejoin` lasts until the server knows whether it is a member, so it never undoes a later removal (I3). */
@@ -10,7 +11,7 @@ export function planRejoin(view: HostView): HostPlan | undefined {
   const { name, membership, mayRejoin, settings } = view.desired;
   if (mayRejoin !== true) return undefined;
   if (membership.kind !== "member") {
-    const staysLearner = isEnabled(settings.values, "standby");
+    const staysLearner = typedSettings(settings.values).standby;
     const joining = membership.kind === "joining" ? membership : ({ kind: "joining" } as const);
     return recording({ mayRejoin: undefined, membership: { ...joining, staysLearner } });
   }

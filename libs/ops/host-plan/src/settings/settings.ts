@@ -38,12 +38,12 @@ export interface Setting {
 
 const inScope =
   (scope: Setting["scope"]) =>
-  (type: SettingType, description: string, rest: Partial<Setting> = {}): Setting => ({
-    scope,
-    type,
-    description,
-    ...rest,
-  });
+  <Type extends SettingType, const Rest extends Partial<Setting> = object>(
+    type: Type,
+    description: string,
+    rest?: Rest,
+  ) =>
+    Object.assign({ scope, type, description }, rest);
 const host = inScope("host");
 const server = inScope("server");
 const cluster = inScope("cluster");
@@ -53,7 +53,7 @@ const shareable = true;
 const reloaded = true;
 const reviewVersion = { default: "v1beta1", choices: ["v1", "v1beta1"], local } as const;
 
-export const settingTable = {
+const definitions = {
   name: host("name", "member and node name (default: the host name)", { fixed }),
   "bind-address": host("ip", "address to listen on (default: all addresses)"),
   "advertise-address": host("ip", "address that other hosts use (default: the bind address, or detected)"),
@@ -182,9 +182,13 @@ export const settingTable = {
   "admission-control-config-file": cluster("file", "AdmissionConfiguration, such as Pod Security defaults", { local }),
 } as const;
 
-export type SettingName = keyof typeof settingTable;
+/** The table with its literal types, from which `TypedSettings` is derived. */
+export type SettingDefinitions = typeof definitions;
+export type SettingName = keyof SettingDefinitions;
 
-/** The validated values that were given explicitly, as strings. Files are absolute paths. */
+export const settingTable: Readonly<Record<SettingName, Setting>> = definitions;
+
+/** The validated values that were given explicitly, as stored. Files are absolute paths. See `typedSettings`. */
 export type Settings = { readonly [Name in SettingName]?: string | readonly string[] };
 
 export const settingNames = Object.keys(settingTable) as readonly SettingName[];
@@ -202,12 +206,12 @@ export function isList(name: SettingName): boolean {
   return ["names", "pairs", "strings", "plugins", "files"].includes(settingTable[name].type);
 }
 
-/** The given value, else the default, else the empty string. */
+/** The spelling of the given value or the default, else the empty string: for passing it on unchanged. */
 export function setting(settings: Settings, name: SettingName): string {
   return String(settings[name] ?? settingTable[name].default ?? "");
 }
 
-/** The values of a repeatable setting. */
+/** The spellings of the given values, without the default. */
 export function settingList(settings: Settings, name: SettingName): readonly string[] {
   return [settings[name] ?? []].flat();
 }
@@ -215,14 +219,4 @@ export function settingList(settings: Settings, name: SettingName): readonly str
 /** Whether the value names files. */
 export function isFileSetting(name: SettingName): boolean {
   return settingTable[name].type === "file" || settingTable[name].type === "files";
-}
-
-/** A boolean setting. */
-export function isEnabled(settings: Settings, name: SettingName): boolean {
-  return setting(settings, name) === "true";
-}
-
-/** A port or a count; 0 if it has neither a value nor a default. */
-export function settingNumber(settings: Settings, name: SettingName): number {
-  return Number(setting(settings, name));
 }

@@ -3,7 +3,7 @@ import { release } from "node:os";
 import { dirname } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
 import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings } from "@triarch/host-plan";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -19,13 +19,13 @@ export async function checkPorts(
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<readonly Check[]> {
   const bind = bindAddress(host);
-  const flags = host.role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
+  const { port: apiPort, etcdPort, peerPort, kubeletPort } = typedSettings(host.settings);
+  const serverPorts =
+    host.role === "server" ? Object.entries({ port: apiPort, "etcd-port": etcdPort, "peer-port": peerPort }) : [];
   const wanted = [
-    ...flags.map((flag) => ({ flag, address: bind, port: Number(setting(host.settings, flag)) })),
+    ...serverPorts.map(([flag, port]) => ({ flag, address: bind, port })),
     ...[supervisorPort(host) ?? []].flat().map((port) => ({ flag: "port", address: bind, port })),
-    ...(hasWorker(host)
-      ? [{ flag: "kubelet-port", address: host.address, port: Number(setting(host.settings, "kubelet-port")) }]
-      : []),
+    ...(hasWorker(host) ? [{ flag: "kubelet-port", address: host.address, port: kubeletPort }] : []),
   ];
   const checks: Check[] = [];
   for (const [i, { flag, address, port }] of wanted.entries()) {
@@ -69,9 +69,9 @@ export async function checkSystem(
   if (packages.some(({ result }) => result === "failed")) return checks;
   checks.push(...(await checkModules(host, undefined, { platform })));
   if (hasWorker(host)) checks.push(...(await checkCgroupControllers(platform.files)));
-  if (hasWorker(host) && setting(host.settings, "runtime") === "docker")
+  if (hasWorker(host) && typedSettings(host.settings).runtime === "docker")
     checks.push(await checkDockerEngine(undefined, { platform }));
-  if (hasWorker(host) && setting(host.settings, "runtime") === "cri")
+  if (hasWorker(host) && typedSettings(host.settings).runtime === "cri")
     checks.push(...(await checkCriRuntime(platform, host)));
   return checks;
 }
@@ -86,7 +86,7 @@ export async function checkModules(
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<readonly Check[]> {
   const isAvailable = probe ?? ((name) => hasModule(platform, name));
-  const routing = host.settings["pod-routing"];
+  const routing = typedSettings(host.settings).podRouting;
   const modules = [
     ...(hasWorker(host) ? ["veth", "bridge", "br_netfilter"] : []),
     "nf_conntrack",
@@ -143,10 +143,8 @@ async function hasModule(platform: Platform, name: string): Promise<boolean> {
 }
 
 function checkRanges({ address, settings }: HostOutline): Check[] {
-  return (["cluster-cidr", "service-cidr"] as const).map((name) => {
-    const overlaps = setting(settings, name)
-      .split(",")
-      .some((cidr) => containsAddress(cidr, address));
+  return clusterNetworks(settings).map(({ name, cidrs }) => {
+    const overlaps = cidrs.some((cidr) => containsAddress(cidr, address));
     return check(
       name,
       !overlaps,

@@ -1,6 +1,6 @@
 // A host's CRI runtime: whether it responds, and whether a new host should use it.
 import { hasWorker, type HostOutline } from "@triarch/host-files";
-import { setting, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Settings } from "@triarch/host-plan";
 import { findCniPluginDir, hasCommand, systemCriEndpoint } from "@triarch/machine";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { advisory, check, type Check } from "./check.ts";
@@ -18,12 +18,12 @@ export async function checkCriRuntime(platform: Platform, host: HostOutline): Pr
 }
 
 function endpointOf({ settings }: HostOutline): string {
-  return setting(settings, "container-runtime-endpoint") || systemCriEndpoint();
+  return typedSettings(settings).containerRuntimeEndpoint ?? systemCriEndpoint();
 }
 
 /** It may pull the image. A warning, because an import needs an installed host. @returns only findings */
 export async function checkSandboxImage(host: HostOutline): Promise<readonly Check[]> {
-  if (!hasWorker(host) || setting(host.settings, "runtime") !== "cri") return [];
+  if (!hasWorker(host) || typedSettings(host.settings).runtime !== "cri") return [];
   const problem = await (await import("@triarch/runtime-cri")).sandboxImageProblem(endpointOf(host));
   const remedy =
     "let the runtime reach that registry, name a mirror in its configuration, or run `triarch image import FILE`";
@@ -46,7 +46,7 @@ export async function withDetectedRuntime(
   { platform = systemPlatform }: OnPlatform = {},
 ): Promise<Settings> {
   if (settings.runtime !== undefined) return settings;
-  if (setting(settings, "container-runtime-endpoint") !== "") return { ...settings, runtime: "cri" };
+  if (typedSettings(settings).containerRuntimeEndpoint !== undefined) return { ...settings, runtime: "cri" };
   const hasDocker = platform.files.existsSync("/var/run/docker.sock") || (await hasCommand("dockerd", { platform }));
   if (hasDocker) return settings;
   // One that is stopped, or has its CRI plugin disabled, is still the machine's runtime. Its check names the remedy.

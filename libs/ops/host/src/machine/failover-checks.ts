@@ -1,6 +1,6 @@
 // The assumptions of node failover that a machine can check. A limit that is no fault passes, with a note.
 import { hasWorker, hostGuardName, nodeFailoverMs, type HostOutline } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { watchdogAttributes, watchdogName } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ProcessStatus } from "@triarch/supervisor";
@@ -20,7 +20,7 @@ export async function checkNodeFailover(
   if (!hasWorker(host) || nodeFailoverMs(host.settings) === undefined) return [];
   return [
     ...processes.filter(({ name }) => name === hostGuardName).map(({ unit }) => checkGuardUnit(unit)),
-    await checkWatchdog(platform, setting(host.settings, "watchdog-device"), run),
+    await checkWatchdog(platform, typedSettings(host.settings).watchdogDevice ?? "", run),
     ...(await checkVirtualMachine(run)),
   ];
 }

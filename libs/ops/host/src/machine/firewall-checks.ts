@@ -3,7 +3,7 @@ import { isIPv6 } from "node:net";
 import { guardPort } from "@triarch/apimachinery";
 import { containsAddress } from "@triarch/apimachinery";
 import { hasWorker, managesNetwork, supervisorPort, type HostOutline, nodeFailoverMs } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings } from "@triarch/host-plan";
 import type { CommandResult } from "@triarch/machine";
 import { advisory, check, type Check } from "./check.ts";
 
@@ -16,15 +16,15 @@ const tunnelRange = "240.0.0.0/4";
 /** What other hosts connect to, as `PORT/PROTOCOL`. */
 export function inboundPorts(host: HostOutline): readonly string[] {
   const { role, settings } = host;
-  const names = role === "server" ? (["port", "etcd-port", "peer-port"] as const) : [];
+  const { port: apiPort, etcdPort, peerPort, kubeletPort, vxlanPort, podRouting } = typedSettings(settings);
   const tcp = [
-    ...names.map((name) => setting(settings, name)),
+    ...(role === "server" ? [apiPort, etcdPort, peerPort] : []),
     ...[supervisorPort(host) ?? []].flat(),
-    ...(hasWorker(host) ? [setting(settings, "kubelet-port"), 10_256] : []),
+    ...(hasWorker(host) ? [kubeletPort, 10_256] : []),
     ...(hasWorker(host) && nodeFailoverMs(settings) !== undefined ? [guardPort] : []),
   ];
-  const hasTunnel = managesNetwork(host) && !["direct", "none"].includes(setting(settings, "pod-routing"));
-  return [...tcp.map((port) => `${port}/tcp`), ...(hasTunnel ? [`${setting(settings, "vxlan-port")}/udp`] : [])];
+  const hasTunnel = managesNetwork(host) && podRouting !== "direct" && podRouting !== "none";
+  return [...tcp.map((port) => `${port}/tcp`), ...(hasTunnel ? [`${vxlanPort}/udp`] : [])];
 }
 
 /** firewalld has its own nftables table, so it rejects packets that kube-proxy's rules have accepted. */
@@ -33,9 +33,7 @@ export async function checkFirewalld(host: HostOutline, run: RunProgram): Promis
     (await run("firewall-cmd", args)).stdout.split(/\s+/);
   if ((await run("firewall-cmd", ["--state"])).exitCode !== 0) return [];
   const trusted = await firewallCmd("--zone=trusted", "--list-sources");
-  const clusterRanges = (["cluster-cidr", "service-cidr"] as const).flatMap((name) =>
-    setting(host.settings, name).split(","),
-  );
+  const clusterRanges = clusterNetworks(host.settings).flatMap(({ cidrs }) => cidrs);
   const ranges = (managesNetwork(host) ? [...clusterRanges, tunnelRange] : []).filter(
     (cidr) => !trusted.includes(cidr),
   );

@@ -2,7 +2,7 @@
 import { containsAddress } from "@triarch/apimachinery";
 import { routeProtocol } from "@triarch/cni";
 import type { HostOutline } from "@triarch/host-files";
-import { setting, settingList } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import type { RunProgram } from "./firewall-checks.ts";
 import { podBridge } from "./pod-bridge.ts";
@@ -23,8 +23,8 @@ export async function checkForeignRoutes(
   { settings }: HostOutline,
   { isNew, run }: { readonly isNew: boolean; readonly run: RunProgram },
 ): Promise<readonly Check[]> {
-  const hasProvider = settingList(settings, "kubelet-arg").some((arg) => arg.includes("cni-conf-dir="));
-  if (hasProvider || setting(settings, "pod-routing") === "none") return [];
+  const hasProvider = typedSettings(settings).kubeletArg.some((arg) => arg.includes("cni-conf-dir="));
+  if (hasProvider || typedSettings(settings).podRouting === "none") return [];
   const listings = await Promise.all(["-4", "-6"].map((family) => run("ip", [family, "-json", "-N", "route"])));
   const routes = listings.flatMap(({ exitCode, stdout }) =>
     exitCode === 0 ? (JSON.parse(stdout || "[]") as Route[]) : [],
@@ -32,7 +32,7 @@ export async function checkForeignRoutes(
   const byDevice = new Map<string, Check>();
   for (const { dst, dev, protocol } of routes) {
     if (dev === undefined || protocol === String(routeProtocol)) continue;
-    const flag = (["cluster-cidr", "service-cidr"] as const).find((name) => isInside(dst, setting(settings, name)));
+    const flag = clusterNetworks(settings).find(({ cidrs }) => isInside(dst, cidrs))?.name;
     // The bridge plugin rejects a bridge with any other address.
     const isForeign = dev === podBridge ? isNew && !dst.startsWith("fe80:") : flag !== undefined;
     if (isForeign) byDevice.set(dev, advisory(clusterDevice.test(dev) ? leftOver(dev, dst) : overlap(dev, dst, flag)));
@@ -41,11 +41,9 @@ export async function checkForeignRoutes(
 }
 
 /** A wider route, such as the default one, only yields to the cluster's. */
-function isInside(destination: string, ranges: string): boolean {
+function isInside(destination: string, ranges: readonly string[]): boolean {
   const [address = "", length = "128"] = destination.split("/");
-  return ranges
-    .split(",")
-    .some((range) => containsAddress(range, address) && Number(length) >= Number(range.split("/")[1]));
+  return ranges.some((range) => containsAddress(range, address) && Number(length) >= Number(range.split("/")[1]));
 }
 
 function leftOver(device: string, destination: string): Check {

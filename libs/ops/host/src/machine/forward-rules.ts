@@ -1,14 +1,14 @@
 // Rules that stop the pods' traffic although kube-proxy accepts it. A packet must pass every table, and kube-proxy writes
 // only those of the `iptables` command.
 import { hasWorker, type HostOutline } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import type { RunProgram } from "./firewall-checks.ts";
 import { denyingNftTables } from "./nft-ruleset.ts";
 
 /** @returns only findings */
 export async function checkForwardRules(host: HostOutline, run: RunProgram): Promise<readonly Check[]> {
-  const [podRange = ""] = setting(host.settings, "cluster-cidr").split(",");
+  const [podRange = ""] = typedSettings(host.settings).clusterCidr;
   const family = podRange.includes(":") ? "ip6" : "ip";
   const groups = await Promise.all([
     unreadableTables(family, run),

@@ -1,14 +1,14 @@
 // What stands between this machine's own programs and the cluster: a firewall for outgoing traffic, or an HTTP proxy.
 import { containsAddress } from "@triarch/apimachinery";
 import type { HostOutline } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { setting, typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import { hostsPlaceholder, type RunProgram } from "./firewall-checks.ts";
 import { denyingNftTables } from "./nft-ruleset.ts";
 
 /** The kubelet's probes, webhooks and the machine's requests to Services all go to pods. @returns only findings */
 export async function checkOutgoingRules(host: HostOutline, run: RunProgram): Promise<readonly Check[]> {
-  const [podRange = ""] = setting(host.settings, "cluster-cidr").split(",");
+  const [podRange = ""] = typedSettings(host.settings).clusterCidr;
   const family = podRange.includes(":") ? "ip6" : "ip";
   const program = `${family}tables`;
   const [{ stdout: rules }, nftables] = await Promise.all([
@@ -43,12 +43,12 @@ export function checkProxyVariables(
   env: NodeJS.ProcessEnv,
 ): readonly Check[] {
   if (role !== "server" || !(env["HTTPS_PROXY"] || env["https_proxy"])) return [];
-  const target = setting(settings, "virtual-ip") || address;
+  const target = typedSettings(settings).virtualIp ?? address;
   const entries = (env["NO_PROXY"] || env["no_proxy"] || "").split(",").map((entry) => entry.trim());
   const exempts = (entry: string): boolean =>
     entry.includes("/")
       ? containsAddress(entry, target)
-      : ["*", target, `${target}:${setting(settings, "port")}`].includes(entry);
+      : ["*", target, `${target}:${typedSettings(settings).port}`].includes(entry);
   if (entries.some(exempts)) return [];
   const problem = `HTTPS_PROXY is set, so kubectl would send its requests for ${target} to the proxy`;
   const remedy = `add ${target},${setting(settings, "service-cidr")} to NO_PROXY and no_proxy`;

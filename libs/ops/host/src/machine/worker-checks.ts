@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { parsePluginDirs } from "@triarch/cni";
 import { hasWorker, type HostOutline } from "@triarch/host-files";
-import { setting, settingList } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import {
   dockerClient,
   dockerVersion,
@@ -32,10 +32,10 @@ export async function checkPackages(
 ): Promise<readonly Check[]> {
   const pluginDir = hasWorker(host) ? kubeletArgument(host, "cni-plugin-dir") : undefined;
   const isReplaced: Readonly<Record<string, boolean>> = {
-    "docker.io": setting(host.settings, "runtime") !== "docker",
+    "docker.io": typedSettings(host.settings).runtime !== "docker",
     "containernetworking-plugins": pluginDir !== undefined,
     "busybox-static":
-      setting(host.settings, "runtime") !== "docker" || kubeletArgument(host, "pause-image") !== undefined,
+      typedSettings(host.settings).runtime !== "docker" || kubeletArgument(host, "pause-image") !== undefined,
   };
   const needed = packages.filter(
     ({ name }) => networkPackages.includes(name) || (hasWorker(host) && !isReplaced[name]),
@@ -62,7 +62,7 @@ export function checkPlugin(
 
 /** A provider's DaemonSet connects only Nodes to the pod network. Routes may also come from elsewhere, so this warns. */
 export function checkRouteToPods(host: HostOutline): readonly Check[] {
-  if (hasWorker(host) || host.settings["pod-routing"] !== "none") return [];
+  if (hasWorker(host) || typedSettings(host.settings).podRouting !== "none") return [];
   const problem =
     "with --pod-routing none, a network provider connects only nodes, so this server cannot reach webhooks or aggregated APIs";
   const remedy = "add --worker, with --node-taint to keep pods away, or route the pod network to this machine";
@@ -71,7 +71,7 @@ export function checkRouteToPods(host: HostOutline): readonly Check[] {
 
 /** The value of the last `--kubelet-arg NAME=VALUE`. */
 export function kubeletArgument({ settings }: HostOutline, name: string): string | undefined {
-  const args = settingList(settings, "kubelet-arg").map((arg) => arg.replace(/^-*/, ""));
+  const args = typedSettings(settings).kubeletArg.map((arg) => arg.replace(/^-*/, ""));
   return args.findLast((arg) => arg.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
@@ -106,7 +106,7 @@ export function checkEngineInfo({ OperatingSystem = "", SecurityOptions }: Engin
 
 /** At the runtimes' default paths. `status` reports the pressure of a running node wherever they are. @returns only findings */
 export async function checkImageDisk({ settings }: HostOutline, run: RunProgram): Promise<readonly Check[]> {
-  const folder = setting(settings, "runtime") === "docker" ? "/var/lib/docker" : "/var/lib/containerd";
+  const folder = typedSettings(settings).runtime === "docker" ? "/var/lib/docker" : "/var/lib/containerd";
   const [, size, free] = /(\d+) +(\d+)$/m.exec((await run("df", ["--output=size,avail", folder])).stdout) ?? [];
   if (size === undefined || Number(free) >= Number(size) * freeShareMin) return [];
   const problem = `under ${100 * freeShareMin}% of the disk of ${folder} is free, so the node will run no pods`;

@@ -9,7 +9,7 @@ import {
   type KmsSeeds,
 } from "@triarch/encryption";
 import type { SharedFiles } from "@triarch/host-files";
-import { setting, type SharedSettings } from "@triarch/host-plan";
+import { typedSettings, type SharedSettings } from "@triarch/host-plan";
 import { messageOf, usageError } from "@triarch/operation";
 
 const secret = new Uint8Array(32);
@@ -53,7 +53,7 @@ export async function requireSafeKeyChange(
 }
 
 async function configurationOf(settings: SharedSettings, files: Pick<SharedFiles, "read">) {
-  const content = await files.read(setting(settings, "encryption-provider-config"));
+  const content = await files.read(typedSettings(settings).encryptionProviderConfig ?? "");
   try {
     return content && parseEncryptionConfiguration(content, "encryption-provider-config");
   } catch (error) {

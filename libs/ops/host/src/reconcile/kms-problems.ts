@@ -1,13 +1,13 @@
 import { serverClient } from "@triarch/access";
 import { utf8Text } from "@triarch/base";
 import type { Topology } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 
 /** What a master's API server reports of its KMS plugins. Nothing if it does not respond. */
 export async function kmsProblems(platform: Platform, topology: Topology, master: string): Promise<readonly string[]> {
   const server = topology.masters.findIndex(({ name }) => name === master);
-  if (server < 0 || setting(topology.settings, "encryption-provider-config") === "") return [];
+  if (server < 0 || typedSettings(topology.settings).encryptionProviderConfig === undefined) return [];
   type Report = { readonly plugins?: readonly { readonly problem?: string }[] };
   const report = await serverClient(platform, topology, { server, timeoutMs: 1_000 })
     .raw({ method: "GET", path: "/debug/kms" })

@@ -2,7 +2,7 @@
 import { MemberAccess } from "@triarch/access";
 import type { EtcdClient } from "@triarch/etcd-grpc";
 import { etcdTls, type Topology } from "@triarch/host-files";
-import { addressOf, hostPort, setting, type HostAction, type Quorum } from "@triarch/host-plan";
+import { addressOf, hostPort, typedSettings, type HostAction, type Quorum } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { perPlatform, type Platform } from "@triarch/platform";
 import { MemberConnections } from "./member-connections.ts";
@@ -40,7 +40,7 @@ async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum>
   const { leader } = await client.status();
   const started = members.filter(({ name, clientUrls }) => name !== "" && clientUrls.length > 0);
   const endpointOf = ({ id, name, peerUrls: [peerUrl = ""], clientUrls: [etcdUrl = ""] }: (typeof members)[number]) => {
-    const apiUrl = `https://${hostPort(addressOf(peerUrl), setting(topology.settings, "port"))}`;
+    const apiUrl = `https://${hostPort(addressOf(peerUrl), typedSettings(topology.settings).port)}`;
     return { name, apiUrl, etcdUrl, peerUrl, id: id.toString(16) };
   };
   const servers = started.filter(({ isLearner }) => !isLearner).map(endpointOf);

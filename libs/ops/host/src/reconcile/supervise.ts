@@ -9,7 +9,7 @@ import {
   type HostProcess,
   type Topology,
 } from "@triarch/host-files";
-import { mayRunMaster, settingNumber } from "@triarch/host-plan";
+import { mayRunMaster, typedSettings } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
@@ -41,7 +41,7 @@ export function supervise(options: SuperviseOptions, { platform = systemPlatform
     {
       paths: machine.topology.paths,
       say,
-      logSizeBytesMax: () => settingNumber(machine.topology.settings, "log-max-size") * 1024 * 1024,
+      logSizeBytesMax: () => typedSettings(machine.topology.settings).logMaxSize * 1024 * 1024,
       aroundMasterStop,
       lasting,
       obstacle: (spec) => storeObstacle(platform, machine, spec),

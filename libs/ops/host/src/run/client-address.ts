@@ -2,7 +2,7 @@
 // move into another subnet, kubeconfigs and join commands name the server's own address. A failover changes nothing here.
 import { serverClient } from "@triarch/access";
 import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
-import { setting, virtualIpUrl } from "@triarch/host-plan";
+import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -46,7 +46,7 @@ export class ClientAddress {
     const isElecting =
       problem === undefined && this.#host.platform.clock.monotonicMs() - this.#check.sinceMs < electionMsMax;
     if (wantedUrl === ownUrl || isElecting || !(await this.#responds(ownUrl))) return false;
-    const address = setting(spec.settings, "virtual-ip");
+    const address = typedSettings(spec.settings).virtualIp;
     return this.#bypass(
       address,
       `warning: the virtual IP ${address} does not respond, so the kubeconfig names ${ownUrl} until it does; ` +

@@ -16,7 +16,7 @@ import {
   type HostPaths,
   type HostSpec,
 } from "@triarch/host-files";
-import { isEnabled, isList, setting, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
+import { isList, settingList, settingNames, settingTable, typedSettings, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
@@ -52,7 +52,7 @@ export async function enroll(
     const first = options.role === "server" ? "--cluster-init on the first server, or " : "";
     throw usageError(`there is no ${options.role} in ${paths.root} yet`, `pass ${first}--join URL --token TOKEN`);
   }
-  if (isEnabled(settings, "standby"))
+  if (typedSettings(settings).standby)
     throw usageError("the first server must vote, so it cannot be a standby", "pass --standby to a server that joins");
   const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) }, { platform });
   await preflight(platform, outline, paths, context);
@@ -73,7 +73,7 @@ export async function outlineOf(
 }
 
 function nameOf(platform: Platform, settings: Settings): string {
-  const name = setting(settings, "name") || platform.os.hostname().toLowerCase();
+  const name = typedSettings(settings).name ?? platform.os.hostname().toLowerCase();
   if (!isDnsName(name)) throw usageError(`the host name "${name}" is not a valid node name`, "pass --name");
   return name;
 }
@@ -116,7 +116,7 @@ async function joinCluster(
   };
   const address = givenAddress(options.settings) ?? (await joiningAddress(platform, apiUrl));
   const secret = platform.random.bytes(32).toString("hex");
-  const apiNames = settingList(options.settings, "tls-san");
+  const apiNames = typedSettings(options.settings).tlsSan;
   const request: JoinRequest = {
     role,
     name,
@@ -149,7 +149,7 @@ async function joinCluster(
       servers,
       incarnation,
       joining: true,
-      staysLearner: isEnabled(settings, "standby") || undefined,
+      staysLearner: typedSettings(settings).standby || undefined,
     };
     await writeHostSpec(paths, spec, { platform });
     const host = new InstalledHost(paths, spec, apiUrl, { platform });
@@ -228,7 +228,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   const next = { ...spec, settings, addressHistory, ...(isNew ? { storeState: "new" as const } : {}) };
   if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
   if (options.rejoin) await prepareRejoin(host, options, context);
-  else if (isEnabled(settings, "standby") !== isEnabled(spec.settings, "standby"))
+  else if (typedSettings(settings).standby !== typedSettings(spec.settings).standby)
     context.say(
       "warning: --standby takes effect at the next --rejoin; `triarch member promote` gives a standby a vote",
     );

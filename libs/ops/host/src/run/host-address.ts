@@ -1,6 +1,6 @@
 // What the flags of a start say about a host's address.
 import type { HostSpec } from "@triarch/host-files";
-import { setting, type Settings } from "@triarch/host-plan";
+import { setting, typedSettings, type Settings } from "@triarch/host-plan";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { sourceAddressTowards } from "../join/source-address.ts";
@@ -15,8 +15,8 @@ export interface AddressRequest {
 }
 
 export function givenAddress(settings: Settings): string | undefined {
-  const given = [setting(settings, "advertise-address"), setting(settings, "bind-address")];
-  return given.find((ip) => !["", "0.0.0.0", "::"].includes(ip));
+  const { advertiseAddress, bindAddress } = typedSettings(settings);
+  return [advertiseAddress, bindAddress].find((ip) => ![undefined, "0.0.0.0", "::"].includes(ip));
 }
 
 /** The default route may lead elsewhere than to the cluster, as with a VPN or a private network. */

@@ -1,6 +1,6 @@
 // Presents a server or an agent to the reconciler.
 import { readTls, withHostChange } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import { checkAccidentalMove } from "../machine/accidental-move.ts";
 import { deviceOf, successorOf } from "../machine/address-candidates.ts";
@@ -70,7 +70,7 @@ async function observeAddress({ platform, spec }: InstalledHost) {
   }
   const device = addressHistory?.device;
   if (device === undefined) return { hasAddress: false, detectedAddress: undefined };
-  const network = await readNetworkState(platform, setting(settings, "virtual-ip"));
+  const network = await readNetworkState(platform, typedSettings(settings).virtualIp ?? "");
   return { hasAddress: false, detectedAddress: successorOf(network, { address, device }) };
 }
 

@@ -13,9 +13,8 @@ import {
 import {
   emptyKeyring,
   isEmptyKeyring,
-  isEnabled,
   otherCasObstacle,
-  settingList,
+  typedSettings,
   withSecretsKeys,
   type ServerEndpoint,
 } from "@triarch/host-plan";
@@ -64,7 +63,7 @@ function isListed({ name }: HostSpec, servers: readonly ServerEndpoint[]): boole
 }
 
 function withoutMember({ settings }: HostSpec, servers: readonly ServerEndpoint[]): Partial<HostSpec> {
-  const staysLearner = isEnabled(settings, "standby") || undefined;
+  const staysLearner = typedSettings(settings).standby || undefined;
   return { ...noMemberState, staysLearner, servers, store: undefined, joining: undefined };
 }
 
@@ -77,7 +76,7 @@ async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken
     (await readOptionalFile(paths.secret, { platform: host.platform })) ??
     host.platform.random.bytes(32).toString("hex");
   await writePrivateFile(paths.secret, secret, undefined, { platform: host.platform });
-  const apiNames = settingList(settings, "tls-san");
+  const apiNames = typedSettings(settings).tlsSan;
   const request: JoinRequest = {
     role,
     name,

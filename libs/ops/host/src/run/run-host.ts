@@ -1,7 +1,7 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
 import { join } from "node:path";
 import type { HostPaths } from "@triarch/host-files";
-import { isEnabled } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
 import { messageOf, printable } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
@@ -50,7 +50,7 @@ async function superviseHost(
     stop: (reason) => void supervisor.stop(reason),
   });
   const notifier = new ServiceNotifier(host.platform, host.platform.process.env, say);
-  const faultModule = isEnabled(host.spec.settings, "allow-faults") ? await import("./faults.ts") : undefined;
+  const faultModule = typedSettings(host.spec.settings).allowFaults ? await import("./faults.ts") : undefined;
   const faults = await faultModule?.faultHandler(host, say);
   const exchange = new PeerExchange(host.platform, {
     desired: () => host.desired,

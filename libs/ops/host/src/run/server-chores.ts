@@ -2,7 +2,7 @@
 import { ifExists, serverClient } from "@triarch/access";
 import { HostRegistry, Reservations } from "@triarch/enrollment";
 import { isListening } from "@triarch/host-files";
-import { addressOf, lifecycleProgress, settingList, type Quorum, type QuorumMember } from "@triarch/host-plan";
+import { addressOf, lifecycleProgress, typedSettings, type Quorum, type QuorumMember } from "@triarch/host-plan";
 import { clusterName, objectRefs, type ClusterObject } from "@triarch/objects";
 import { changeMember } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -42,7 +42,7 @@ export class ServerChores {
   /** Reserves this server's address and API names against agents. */
   async #announce(): Promise<void> {
     const { name, address, settings } = this.#host.spec;
-    const identity = { name, role: "server" as const, address, apiNames: settingList(settings, "tls-san") };
+    const identity = { name, role: "server" as const, address, apiNames: typedSettings(settings).tlsSan };
     // The record may have been revoked together with a previous member of this server.
     const announcement = JSON.stringify([identity, this.#host.desired.endpoint.id]);
     if (this.#announced === announcement) return;

@@ -3,7 +3,7 @@ import { isIPv6 } from "node:net";
 import type { NetworkInterfaceInfo } from "node:os";
 import { addressBits, canonicalAddress, containsAddress, parseIpRange } from "@triarch/apimachinery";
 import { bindAddress, isLoopback, type HostOutline } from "@triarch/host-files";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import { usageError } from "@triarch/operation";
 
 export interface Link {
@@ -42,8 +42,8 @@ export function findLink(address: string, host: HostOutline, interfaces: Interfa
 }
 
 /** @throws OperationError "usage" if the server has a virtual IP and listens on one other address only */
-export function requireServed(host: HostOutline, address = setting(host.settings, "virtual-ip")): void {
-  if (host.role !== "server" || address === "" || ["0.0.0.0", "::"].includes(bindAddress(host))) return;
+export function requireServed(host: HostOutline, address = typedSettings(host.settings).virtualIp): void {
+  if (host.role !== "server" || address === undefined || ["0.0.0.0", "::"].includes(bindAddress(host))) return;
   throw usageError(
     `--virtual-ip ${address} is not served with --bind-address on ${host.name}`,
     'use --advertise-address and --bind-address ""',

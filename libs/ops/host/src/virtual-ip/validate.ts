@@ -1,7 +1,7 @@
 // The checks before a server accepts a new virtual IP.
 import { join } from "node:path";
 import type { HostOutline } from "@triarch/host-files";
-import { setting, settingNumber, virtualIpUrl } from "@triarch/host-plan";
+import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { usageError } from "@triarch/operation";
 import { knock } from "@triarch/outbound";
@@ -13,8 +13,8 @@ const probeTimeoutMs = 1_500;
 
 /** Does nothing on an agent, or without a virtual IP. @throws OperationError "usage" */
 export async function requireHoldable(platform: Platform, host: HostOutline): Promise<void> {
-  const address = setting(host.settings, "virtual-ip");
-  if (host.role !== "server" || address === "") return;
+  const address = typedSettings(host.settings).virtualIp;
+  if (host.role !== "server" || address === undefined) return;
   findLink(address, host, platform.os.networkInterfaces());
   if (process.platform !== "linux" || platform.process.getuid?.() !== 0)
     throw usageError("--virtual-ip needs root on Linux", "use sudo, or `triarch proxy` in its place");
@@ -30,14 +30,14 @@ export async function requireHoldable(platform: Platform, host: HostOutline): Pr
 export async function requireUnused(platform: Platform, host: HostOutline, pki: string): Promise<void> {
   await requireHoldable(platform, host);
   const { role, settings } = host;
-  const [address, apiUrl] = [setting(settings, "virtual-ip"), virtualIpUrl(settings)];
-  if (role !== "server" || apiUrl === undefined) return;
+  const [address, apiUrl] = [typedSettings(settings).virtualIp, virtualIpUrl(settings)];
+  if (role !== "server" || address === undefined || apiUrl === undefined) return;
   const { device } = findLink(address, host, platform.os.networkInterfaces());
   const neighbor = (verb: string) =>
     tryCommand("ip", ["neighbor", verb, "to", address, "dev", device], {}, { platform });
   // Without an entry, the knock makes the kernel resolve the address, and a firewall that drops TCP lets that through.
   await neighbor("flush");
-  const result = await knock(platform, { host: address, port: settingNumber(settings, "port") + 1 }, probeTimeoutMs);
+  const result = await knock(platform, { host: address, port: typedSettings(settings).port + 1 }, probeTimeoutMs);
   const [, mac] = /lladdr (\S+).* REACHABLE/.exec((await neighbor("show")).stdout) ?? [];
   if ((result === "silent" || result === "failed") && mac === undefined) return;
   try {

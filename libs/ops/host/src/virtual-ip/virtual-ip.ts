@@ -1,7 +1,7 @@
 // Keeps a server's candidacy in step with the setting, and hands the address over before its API server stops.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { serialQueue } from "@triarch/base";
-import { setting } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate } from "./candidate.ts";
@@ -35,12 +35,12 @@ export class VirtualIp {
   follow(): Promise<void> {
     return this.#inTurn(async () => {
       const { role, settings } = this.#host.spec;
-      const address = role === "server" && !this.#isClosed ? setting(settings, "virtual-ip") : "";
-      if (address === (this.#candidate?.address ?? "")) return;
+      const address = role === "server" && !this.#isClosed ? typedSettings(settings).virtualIp : undefined;
+      if (address === this.#candidate?.address) return;
       await this.#candidate?.withdraw();
       await this.#candidate?.close();
       this.#candidate = undefined;
-      if (address === "") return;
+      if (address === undefined) return;
       const { Candidate } = await import("./candidate.ts");
       this.#candidate = new Candidate(this.#platform, address, this.#host, this.#say);
     });
