@@ -133,7 +133,10 @@ async function rotateCas(): Promise<void> {
     post("keys", { member: (await s1.status()).members[0]?.id, keyring, ledger: [] }),
     /enrolled key/,
   );
-  assert.match(await readFile(join(s1.dataDir, "logs/supervisor.log"), "utf8"), /sent no keys to "kubernetes-admin"/);
+  assert.match(
+    await readFile(join(s1.dataDir, "logs/supervisor.log"), "utf8"),
+    /sent no keys to \\"kubernetes-admin\\"/,
+  );
   const newcomer = {
     name: "s9",
     role: "server",

@@ -1,6 +1,5 @@
 // `triarch server` and `triarch agent`.
 import {
-  hostLogger,
   hostOptions,
   isMasterConfig,
   readConfigFile,
@@ -8,7 +7,6 @@ import {
   type HostFlags,
   type HostOptions,
 } from "@triarch/host";
-import { hostPaths } from "@triarch/host-files";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { runProgram } from "./run-program.ts";
@@ -34,7 +32,6 @@ export async function agentCommand(platform: Platform, flags: HostFlags, signal:
 }
 
 async function run(platform: Platform, options: HostOptions, flags: HostFlags, signal: AbortSignal): Promise<number> {
-  const context = { signal, say: hostLogger(hostPaths(options.dataDir), { platform }), configFile: flags.config };
-  await serveHost(platform, options, context);
+  await serveHost(platform, options, { signal, configFile: flags.config });
   return 0;
 }

@@ -2,7 +2,7 @@
 import { join, resolve } from "node:path";
 import {
   awaitProxy,
-  enroll,
+  enrollHost,
   guardUnitName,
   hostOptions,
   readConfigFile,
@@ -31,6 +31,7 @@ import { OperationError, printable, usageError } from "@triarch/operation";
 import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { ownProgram, SupervisorClient } from "@triarch/supervisor";
+import { sentenceLogger } from "@triarch/telemetry";
 
 const journalLinesMax = 12;
 
@@ -75,8 +76,10 @@ export async function serviceInstallCommand(
   // A unit that keeps failing would start again during the enrolment.
   if (managed && platform.files.existsSync(file)) await systemctlOn(platform)("stop", unitName(role));
   const hasChanges = Object.keys(options.settings).length > 0 || options.rejoin || options.joinUrl !== undefined;
-  if (kind === "empty" || hasChanges)
-    await (await enroll(options, { signal, say: platform.console.error }, { platform })).deferStart();
+  if (kind === "empty" || hasChanges) {
+    const logger = sentenceLogger((sentence) => platform.console.error(printable(sentence)));
+    await (await enrollHost(options, { signal, logger }, { platform })).deferStart();
+  }
   // The enrolment may have detected the runtime.
   await writePrivateFile(file, await unitOf(platform, options, flags.config), 0o644, { platform });
   platform.console.log(`Wrote ${file}.`);

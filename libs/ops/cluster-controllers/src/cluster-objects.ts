@@ -26,6 +26,7 @@ import {
   type HostStatus,
 } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
+import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
 import type { BackupObject } from "./backups/backup-object.ts";
 import { HostObjects } from "./host-objects.ts";
 import type { ControllerMachine, LeaderPass } from "./leader-task.ts";
@@ -38,13 +39,12 @@ export interface KnownReports {
   readonly peers: readonly HostReport[];
 }
 
-export interface ClusterObjectsOptions {
+export type ClusterObjectsOptions = LoggerOrSay & {
   readonly machine: ControllerMachine;
   readonly ports: ControllerPorts;
   /** Aborts when the supervisor stops. */
   readonly signal: AbortSignal;
-  readonly say: (line: string) => void;
-}
+};
 
 const timeoutMs = 3_000;
 /** A change takes a few writes in a row: the spec after a restore, the phase, the turn. */
@@ -53,6 +53,7 @@ const writesPerPassMax = 4;
 export class ClusterObjects {
   readonly hosts: HostObjects;
   readonly #options: ClusterObjectsOptions;
+  readonly #logger: Logger;
   #tasks: LeaderTasks | undefined;
   #areTasksBusy = false;
   #operations: OperationsStatus | undefined;
@@ -64,6 +65,7 @@ export class ClusterObjects {
 
   constructor(options: ClusterObjectsOptions) {
     this.#options = options;
+    this.#logger = loggerOf(options);
     this.hosts = new HostObjects(() => this.#kube(), options.ports.clock);
   }
 
@@ -124,13 +126,21 @@ export class ClusterObjects {
 
   /** Agents and followers load neither module. */
   async #runTasks(view: Pick<LeaderPass, "cluster" | "quorum" | "leader" | "reports">): Promise<void> {
-    const { machine, ports, signal, say } = this.#options;
+    const { machine, ports, signal } = this.#options;
     const { topology } = machine;
     const localWorkers = machine.localWorkers?.bind(machine);
     const api: ControllerPorts["api"] = (options) => this.#api(options);
     const { LeaderTasks } = await import("./leader-tasks.ts");
     this.#tasks ??= new LeaderTasks();
-    const { isBusy, cluster } = await this.#tasks.sync({ ...ports, ...view, api, topology, localWorkers, signal, say });
+    const { isBusy, cluster } = await this.#tasks.sync({
+      ...ports,
+      ...view,
+      api,
+      topology,
+      localWorkers,
+      signal,
+      logger: this.#logger,
+    });
     this.#areTasksBusy = isBusy;
     this.#take(cluster, view.quorum);
     const { BackupObject } = await import("./backups/backup-object.ts");

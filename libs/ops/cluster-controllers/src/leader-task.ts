@@ -4,6 +4,7 @@ import type { HostRegistry } from "@triarch/enrollment";
 import type { Topology } from "@triarch/host-files";
 import type { HostReport, OperationProgress, Quorum } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
+import type { Logger } from "@triarch/telemetry";
 import type { Deployment } from "./deployment.ts";
 import type { WorkerProvider } from "./pools/worker-provider.ts";
 import type { ControllerPorts } from "./ports.ts";
@@ -40,7 +41,7 @@ export interface LeaderPass extends ControllerMachine, Omit<ControllerPorts, "ap
   readonly mayTakeTurn: boolean;
   /** Aborts when the supervisor stops. */
   readonly signal: AbortSignal;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
   /** Replaces this task's progress, unless it is unchanged. Fails if the Cluster object changed since it was read. */
   writeProgress(progress: OperationProgress | undefined): Promise<void>;
 }

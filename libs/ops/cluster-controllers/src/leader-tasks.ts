@@ -94,7 +94,8 @@ export class LeaderTasks {
         this.#failures.delete(task.name);
       } catch (error) {
         const line = `${task.name} failed; retrying: ${messageOf(error)}`;
-        if (this.#failures.get(task.name) !== line && !pass.signal.aborted) pass.say(line);
+        if (this.#failures.get(task.name) !== line && !pass.signal.aborted)
+          pass.logger.warn({ task: task.name, error }, line);
         this.#failures.set(task.name, line);
       }
     }

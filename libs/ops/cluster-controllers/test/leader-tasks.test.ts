@@ -44,8 +44,10 @@ t.test("the recovery keys that 0.4.0 replaced are retired, as far as the log pro
   const [former = "", current = "", later = ""] = ["a", "c", "d"].map((letter) => `age1${letter.repeat(58)}`);
   const leader = await startedLeader();
   leader.supervisorLog = [former, former, current, later]
-    .map((key) => `admin exported the recovery key ${key}\n`)
-    .join("");
+    .map((key) => `admin exported the recovery key ${key}`)
+    // The lines from after an upgrade are JSON.
+    .map((msg, index) => (index < 2 ? msg : JSON.stringify({ level: "info", msg })))
+    .join("\n");
   leader.keyring = { ...leader.keyring, recovery: { version: 4, recipient: current, isExported: true } };
   await leader.run(10);
   t.strictSame(leader.keyring.recovery, { version: 5, recipient: current, isExported: true, retired: [former] });

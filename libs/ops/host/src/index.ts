@@ -26,7 +26,7 @@ export { requireSafeKeyChange } from "./reconcile/key-change.ts";
 export { Reconciler } from "./reconcile/reconciler.ts";
 export { supervise, type Supervised } from "./reconcile/supervise.ts";
 export { type SnapshotsResponse } from "./run/admin-routes.ts";
-export { enroll, outlineOf } from "./run/enroll.ts";
+export { enrollHost, outlineOf } from "./run/enroll.ts";
 export {
   hostOptions,
   isMasterConfig,
@@ -36,7 +36,6 @@ export {
   type HostOptions,
 } from "./run/host-options.ts";
 export { InstalledHost } from "./run/installed-host.ts";
-export { hostLogger, runHost } from "./run/run-host.ts";
 export { requireSameCluster } from "./run/same-cluster.ts";
 export { serveHost } from "./run/serve-host.ts";
 export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
@@ -44,3 +43,4 @@ export { callServer } from "./join/join-client.ts";
 export { type LedgerResponse, type Renewal } from "./run/key-routes.ts";
 export { recoveryKeyNotice } from "./keys/recovery-key-notice.ts";
 export * from "./compat/moved.ts";
+export * from "./compat/say.ts";

@@ -4,6 +4,7 @@ import { newEnrolledKeys } from "@triarch/enrollment";
 import { newSecretsKey } from "@triarch/host-files";
 import { emptyKeyring, type Keyring } from "@triarch/host-plan";
 import { systemPlatform } from "@triarch/platform";
+import { sentenceLogger } from "@triarch/telemetry";
 import { KeyringExchange } from "../src/keys/keyring-exchange.ts";
 import { sealKeyring } from "../src/keys/sealed-keyring.ts";
 
@@ -23,7 +24,7 @@ function network() {
     const exchange = new KeyringExchange(systemPlatform, keys, {
       call,
       save: async () => undefined,
-      say: (line) => log.push(line),
+      logger: sentenceLogger((line) => log.push(line)),
     });
     const endpoint = { id, name: `s${id}`, apiUrl: url, etcdUrl: url, peerUrl: url };
     const report = { name: `s${id}`, endpoint, installed: { serverKey: keys.publicKey } };

@@ -3,6 +3,7 @@ import { chmodSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
+import { sentenceLogger } from "@triarch/telemetry";
 import { ServiceNotifier } from "../src/machine/systemd-notify.ts";
 import { startUnit } from "../src/machine/systemd-start.ts";
 
@@ -35,7 +36,11 @@ t.test("systemd is told of each change, and of readiness once", async (t) => {
   chmodSync(join(folder, "systemd-notify"), 0o755);
   process.env["PATH"] = `${folder}:${process.env["PATH"] ?? ""}`;
   const env = { NOTIFY_SOCKET: join(folder, "sent") };
-  const notifier = new ServiceNotifier(systemPlatform, env, (line) => t.fail(line));
+  const notifier = new ServiceNotifier(
+    systemPlatform,
+    env,
+    sentenceLogger((line) => t.fail(line)),
+  );
   for (const status of ["a", "a", "up", "up", "b", "up"]) await notifier.update(status, status === "up");
   t.equal(readFileSync(join(folder, "sent"), "utf8"), "--status=a\n--status=up --ready\n--status=b\n--status=up\n");
   t.same(env, {}, "child processes do not inherit the socket");

@@ -68,7 +68,7 @@ t.test("without node:ffi, a holder reports the problem once and does not fail", 
     import { Assignment } from ${JSON.stringify(import.meta.resolve("../src/virtual-ip/assignment.ts"))};
     import { systemPlatform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
     const lines = [];
-    const assignment = new Assignment(systemPlatform, "192.0.2.100", { device: "lo", mac: "${mac}" }, (line) => lines.push(line));
+    const assignment = new Assignment(systemPlatform, "192.0.2.100", { device: "lo", mac: "${mac}" }, { warn: (_, line) => lines.push(line) });
     assignment.announce();
     assignment.restartAnnouncements();
     assignment.announce();

@@ -1,9 +1,9 @@
 // The background process of `triarch up`: the supervisor, with the balancer for kubectl inside it.
 import { supervise, type Supervised } from "@triarch/host";
 import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-files";
-import { printable } from "@triarch/operation";
+import { typedSettings } from "@triarch/host-plan";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import type { Supervisor } from "@triarch/supervisor";
+import { supervisorLogger, type Supervisor } from "@triarch/supervisor";
 import { startBalancer } from "./balancer.ts";
 import { LocalMachine } from "./local-machine.ts";
 import { localWorkers } from "./local-workers.ts";
@@ -36,12 +36,14 @@ export async function runLocalSupervisor(
     },
     { platform },
   );
-  const say = (line: string): void => {
-    platform.process.stderr.write(`${new Date(platform.clock.nowMs()).toISOString()} ${printable(line)}\n`);
-    notifyParent({ line });
-  };
+  const logger = supervisorLogger(platform, {
+    levels: () => typedSettings(machine.topology.settings).logLevel,
+    // The parent has opened the log file as this process's standard error.
+    append: (line) => platform.process.stderr.write(line),
+    print: (line) => notifyParent({ line }),
+  });
   const requests = memberRequests(platform, machine, () => reconciler);
-  const { supervisor, reconciler }: Supervised = supervise({ machine, say, mastersOnly, requests }, { platform });
+  const { supervisor, reconciler }: Supervised = supervise({ machine, logger, mastersOnly, requests }, { platform });
   machine.localWorkers = (pool) => localWorkers(platform, machine, reconciler, pool);
   try {
     await supervisor.open();

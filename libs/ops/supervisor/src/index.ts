@@ -1,5 +1,6 @@
 export { HttpFailure, jsonListener, readJson, requestJson, type JsonRequest } from "./control/http-json.ts";
 export { startSupervisor, SupervisorClient, type SupervisorHandle } from "./control/supervisor-client.ts";
+export { supervisorLogger } from "./control/supervisor-logger.ts";
 export { Supervisor, type SupervisorOptions } from "./control/supervisor.ts";
 export { holdFaultCommand, injectFault } from "./faults/fault-holder.ts";
 export { serverLossNoticeMs, type ActiveFault, type Fault, type NetworkFault } from "./faults/fault.ts";

@@ -1,7 +1,7 @@
 // A simulated machine with a lasting program, and as much of systemd as a transient unit needs.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Platform } from "@triarch/platform";
-import { serveLiveness } from "@triarch/telemetry";
+import { sentenceLogger, serveLiveness } from "@triarch/telemetry";
 import { Computer, Lan, Simulation } from "@triarch/world";
 import { LastingProcess, supervisorPaths, type ProcessSpec } from "../src/index.ts";
 
@@ -53,7 +53,12 @@ export class LastingMachine {
     const main = async (platform: Platform): Promise<void> => {
       for (const folder of [paths.run, paths.logs]) platform.files.mkdirSync(folder, { recursive: true });
       await act(
-        new LastingProcess(platform, { name: "guard", paths, unit, say: (line) => this.said.push(line) }),
+        new LastingProcess(platform, {
+          name: "guard",
+          paths,
+          unit,
+          logger: sentenceLogger((line) => this.said.push(line)),
+        }),
         platform,
       );
       await platform.timers.sleep(2_000);

@@ -5,7 +5,7 @@ import { logDestination } from "./log-destination.ts";
 
 /**
  * Writes one JSON line per event. The first argument holds the fields. The second is a short constant message, so that
- * lines of one kind can be counted.
+ * lines of one kind can be counted. The supervisor's messages are whole sentences, because it also prints them.
  */
 export interface Logger {
   trace(fields: object, message: string): void;

@@ -74,12 +74,14 @@ export class DrillTask implements LeaderTask {
     } catch (error) {
       return ensureRecord(pass, turn, `it could not start: ${messageOf(error)}`);
     }
-    pass.say(`starting the scheduled drill ${turn.drill}`);
+    pass.logger.info({ drill: turn.drill }, `starting the scheduled drill ${turn.drill}`);
     void programs
       .runDrill(turn.drill, turn.window, signal)
       .catch(messageOf)
       .then((output) => ensureRecord(pass, turn, output))
-      .catch((error: unknown) => pass.say(`cannot record the drill ${turn.drill}: ${messageOf(error)}`));
+      .catch((error: unknown) =>
+        pass.logger.error({ drill: turn.drill, error }, `cannot record the drill ${turn.drill}: ${messageOf(error)}`),
+      );
   }
 
   /** The drill may run on the server that led before. */

@@ -25,7 +25,7 @@ export async function recipientsOf({ keys: files, quorum, leader }: LeaderPass):
 }
 
 /** A removed server's store has the join tokens of its time, and a token would obtain the new keys. */
-export async function deleteExposedTokens({ kube, keys, say }: LeaderPass, { authorities }: Keyring): Promise<void> {
+export async function deleteExposedTokens({ kube, keys, logger }: LeaderPass, { authorities }: Keyring): Promise<void> {
   const retired = (authorities.ca?.alsoTrusted ?? []).map(publicKeyPin);
   const ledger = await keys.readLedger();
   const removals = ledger.filter(({ isRemoved, issuerPin }) => isRemoved === true && retired.includes(issuerPin));
@@ -34,6 +34,9 @@ export async function deleteExposedTokens({ kube, keys, say }: LeaderPass, { aut
   for (const { metadata } of await listObjects<Secret>(kube, resourceRefs.secrets, bootstrapTokens)) {
     if (Date.parse(metadata?.creationTimestamp ?? "") > removedAtMs) continue;
     await ifExists(kube.delete(resourceRefs.secrets, objectKey(metadata?.name ?? "", bootstrapTokens.namespace)));
-    say(`deleted ${metadata?.name}, which is on the disk of a removed server`);
+    logger.info(
+      { audit: true, name: metadata?.name },
+      `deleted ${metadata?.name}, which is on the disk of a removed server`,
+    );
   }
 }

@@ -35,7 +35,10 @@ export class RemovedServersTask implements LeaderTask {
     await pass.keys.addToLedger(
       confirmed.map((entry) => ({ ...entry, revokedAtMs: pass.clock.nowMs(), isRemoved: true })),
     );
-    pass.say(`revoked the certificates of the removed member of ${namesIn(confirmed).join(", ")}`);
+    pass.logger.info(
+      { audit: true, members: namesIn(confirmed) },
+      `revoked the certificates of the removed member of ${namesIn(confirmed).join(", ")}`,
+    );
   }
 
   async #removeHosts(pass: LeaderPass, entries: readonly LedgerEntry[]): Promise<void> {
@@ -53,7 +56,7 @@ export class RemovedServersTask implements LeaderTask {
 }
 
 /** @returns false while a server of that name is joining */
-async function removeHost({ registry, quorum, say }: LeaderPass, name: string): Promise<boolean> {
+async function removeHost({ registry, quorum, logger }: LeaderPass, name: string): Promise<boolean> {
   const [node, record] = [await registry.node(name), await registry.get(name)];
   if (record === undefined) return true;
   if (record.role === "server") {
@@ -62,7 +65,7 @@ async function removeHost({ registry, quorum, say }: LeaderPass, name: string): 
     );
     if (isLearner || record.joiningSinceMs !== undefined) return false;
     await registry.put(revokedRecord(record));
-    say(`revoked the host record of ${name}, whose member was removed`);
+    logger.info({ audit: true, member: name }, `revoked the host record of ${name}, whose member was removed`);
   } else if (record.nodeUid !== "") {
     return true; // An agent has taken the name.
   }

@@ -117,7 +117,10 @@ export class RotationTask implements LeaderTask {
     else if (plan.action === "retire") next = retiring(keyring, untilMs);
     if (next?.rotation === undefined) return progress?.isPaused !== true;
     await pass.keys.writeKeyring(next);
-    pass.say(`rotating ${next.rotation.keys.join(", ")}: phase ${next.rotation.phase}`);
+    pass.logger.info(
+      { keys: next.rotation.keys, phase: next.rotation.phase },
+      `rotating ${next.rotation.keys.join(", ")}: phase ${next.rotation.phase}`,
+    );
     return true;
   }
 
@@ -130,7 +133,7 @@ export class RotationTask implements LeaderTask {
       .map(({ publicKeyPem }) => publicKeyPem);
     if (!(await reissueTokens(pass.kube, keyPem, expired))) return true;
     await pass.keys.writeKeyring(next);
-    pass.say("the previous service account key is no longer accepted");
+    pass.logger.info({}, "the previous service account key is no longer accepted");
     return true;
   }
 }

@@ -68,7 +68,7 @@ async function changeMembers(pass: LeaderPass, action: HealingAction): Promise<v
       ? client.memberPromote(learnerId)
       : client.memberReplace({ learnerId, removedId: BigInt(`0x${action.voter.id}`) }),
   );
-  pass.say(`standby ${action.standby.name} now votes ${purposeOf(action)}`);
+  pass.logger.warn({ member: action.standby.name }, `standby ${action.standby.name} now votes ${purposeOf(action)}`);
 }
 
 function purposeOf(action: HealingAction): string {

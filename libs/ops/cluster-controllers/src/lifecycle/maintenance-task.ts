@@ -44,7 +44,10 @@ export class MaintenanceTask implements LeaderTask {
     const successor = successorOf(leader.name, servers, names);
     if (successor !== undefined) {
       await pass.store.change(leader.endpoint.etcdUrl, (client) => client.moveLeader(BigInt(`0x${successor.id}`)));
-      pass.say(`${leader.name} is in maintenance; ${successor.name} now leads the store`);
+      pass.logger.info(
+        { member: leader.name, leader: successor.name },
+        `${leader.name} is in maintenance; ${successor.name} now leads the store`,
+      );
       return false;
     }
     if (clock.monotonicMs() - this.#drainedAtMs >= drainIntervalMsMin) {
@@ -77,7 +80,7 @@ async function drain({ kube, clock, leader }: LeaderPass, host: HostMaintenance)
 async function release(pass: LeaderPass, { name, wasCordoned }: HostMaintenance): Promise<void> {
   if (wasCordoned !== true) await setUnschedulable(pass.kube, name, false);
   await showInHost(pass.kube, name, null);
-  pass.say(`${name} has left maintenance`);
+  pass.logger.info({ node: name }, `${name} has left maintenance`);
 }
 
 /** The host's own status is applied by another field manager, which leaves this field alone. */

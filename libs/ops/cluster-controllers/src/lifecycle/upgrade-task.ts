@@ -35,7 +35,9 @@ export class UpgradeTask implements LeaderTask {
     const next = planUpgrade({ request, progress, hosts, leader: pass.leader.name, mayTakeTurn, waitedMs });
     await pass.writeProgress(next);
     const news = next.phase === "Complete" ? "complete" : next.message;
-    if (news !== "" && news !== progress?.message) pass.say(`upgrade to ${next.version}: ${news}`);
+    const level = next.phase === "Failed" ? "error" : "info";
+    if (news !== "" && news !== progress?.message)
+      pass.logger[level]({ version: next.version, phase: next.phase }, `upgrade to ${next.version}: ${news}`);
     return next.phase === "Progressing";
   }
 }

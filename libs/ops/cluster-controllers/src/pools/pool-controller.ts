@@ -193,13 +193,18 @@ function providerOf(
 }
 
 /** Conditional, so that a server that no longer leads cannot act on an old status. */
-async function writeStatus({ kube, say }: PoolPass, pool: NodePool, planned: NodePoolStatus): Promise<void> {
+async function writeStatus({ kube, logger }: PoolPass, pool: NodePool, planned: NodePoolStatus): Promise<void> {
   const status = JSON.parse(JSON.stringify({ ...planned, observedGeneration: pool.metadata.generation })) as object;
   if (isDeepStrictEqual(status, pool.status)) return;
   await kube.update(objectRefs.nodePools, { ...pool, status }, { subresource: "status" });
   const before = new Set(pool.status?.machines.map(phaseKey));
-  for (const { name, phase, message } of planned.machines.filter((machine) => !before.has(phaseKey(machine))))
-    say([`NodePool ${pool.metadata.name}: ${name} is ${phase}`, message ?? []].flat().join(": "));
+  for (const { name, phase, message } of planned.machines.filter((machine) => !before.has(phaseKey(machine)))) {
+    const level = ["NotReady", "Abandoned", "Unknown"].includes(phase) ? "warn" : "info";
+    logger[level](
+      { pool: pool.metadata.name, node: name, phase },
+      [`NodePool ${pool.metadata.name}: ${name} is ${phase}`, message ?? []].flat().join(": "),
+    );
+  }
 }
 
 async function withFinalizer(kube: KubeClient, pool: NodePool, isWanted: boolean): Promise<NodePool> {

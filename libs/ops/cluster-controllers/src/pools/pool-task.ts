@@ -35,7 +35,7 @@ export class PoolTask implements LeaderTask {
       this.#failure = undefined;
     } catch (error) {
       const line = `cannot sync the NodePools; retrying: ${messageOf(error)}`;
-      if (line !== this.#failure && !pass.signal.aborted) pass.say(line);
+      if (line !== this.#failure && !pass.signal.aborted) pass.logger.warn({ error }, line);
       this.#failure = line;
     }
     const restMs = Math.min(restMsMax, restFactor * (pass.clock.monotonicMs() - startedAtMs));

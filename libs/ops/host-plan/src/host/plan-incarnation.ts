@@ -2,7 +2,7 @@
 import type { DesiredHost, Membership } from "../model/desired.ts";
 import { compareIncarnations, type Incarnation } from "../model/incarnation.ts";
 import type { Peer, Quorum } from "../model/observed.ts";
-import { recording, type HostPlan, type HostView } from "../model/plan.ts";
+import { recordingWithWarning, type HostPlan, type HostView } from "../model/plan.ts";
 
 const formerServersMax = 16;
 
@@ -27,7 +27,7 @@ export function planIncarnation({ desired, observed }: HostView): HostPlan | und
   const formerServers = [...desired.servers, ...desired.formerServers].slice(0, formerServersMax);
   // A trial or a failure belongs to a rollout of the superseded store.
   const { values, shared } = desired.settings.trial?.previous ?? desired.settings;
-  return recording(
+  return recordingWithWarning(
     {
       incarnation,
       servers,

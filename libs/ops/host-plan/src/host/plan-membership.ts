@@ -1,7 +1,15 @@
 // A server's member and its store: creating them, noticing their loss, and replacing them (I1, I3).
 import type { ActiveMembership, DesiredHost, JoiningMembership } from "../model/desired.ts";
 import type { ObservedStore, StoreTag } from "../model/observed.ts";
-import { blocked, recording, refused, starting, type HostPlan, type HostView } from "../model/plan.ts";
+import {
+  blocked,
+  recording,
+  recordingWithWarning,
+  refused,
+  starting,
+  type HostPlan,
+  type HostView,
+} from "../model/plan.ts";
 import { expectedStoreId, ownQuorum } from "./plan-incarnation.ts";
 import { planClosedRotation, planJoinSettings, planOtherCas } from "./plan-return.ts";
 
@@ -75,7 +83,7 @@ function planRemoved({ name, isFirstJoin }: DesiredHost, membership: ActiveMembe
   if (!membership.isLearner && membership.staysLearner === true) {
     const replaces = { id: membership.id, storeId: membership.storeId };
     const announcement = "a standby has taken over its vote; rejoining as a standby";
-    return recording({ membership: { kind: "joining", replaces, staysLearner: true } }, announcement);
+    return recordingWithWarning({ membership: { kind: "joining", replaces, staysLearner: true } }, announcement);
   }
   if (!membership.isLearner || membership.staysLearner === true) {
     return recording({ membership: { kind: "removed", cause: "member removed" } });
@@ -91,7 +99,7 @@ function planLostStore(view: HostView, { id, storeId, staysLearner }: ActiveMemb
   const cause = `the store of ${name} ${describeLoss(store, `${storeId}/${id}`)}`;
   if (ownQuorum(view) !== undefined) {
     const membership = { kind: "joining", replaces: { id, storeId }, staysLearner } as const;
-    return recording({ membership }, `${cause}; rejoining as a new member`);
+    return recordingWithWarning({ membership }, `${cause}; rejoining as a new member`);
   }
   if (store.abandoned !== undefined) {
     const message = `${cause}, and the other servers have no quorum to copy it from`;

@@ -1,6 +1,13 @@
 // A server that returns after a removal or a restore. The cluster's keys and settings may have changed meanwhile (I6).
 import type { Peer } from "../model/observed.ts";
-import { recording, starting, type HostPlan, type HostView, type Obstacle } from "../model/plan.ts";
+import {
+  recording,
+  recordingWithWarning,
+  starting,
+  type HostPlan,
+  type HostView,
+  type Obstacle,
+} from "../model/plan.ts";
 import { settingTable, type SettingName } from "../settings/settings.ts";
 import { differingSettings, governedSettings } from "../settings/shared-settings.ts";
 import { typedSettings } from "../settings/typed-settings.ts";
@@ -16,7 +23,7 @@ export function planRejoin(view: HostView): HostPlan | undefined {
     return recording({ mayRejoin: undefined, membership: { ...joining, staysLearner } });
   }
   if (ownQuorum(view)?.members.some(({ id }) => id === membership.id) !== true) return undefined;
-  return recording(
+  return recordingWithWarning(
     { mayRejoin: undefined },
     `--rejoin has no effect: ${name} is a member; to discard its store, run \`triarch member remove ${name}\` first`,
   );

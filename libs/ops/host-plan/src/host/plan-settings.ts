@@ -1,7 +1,14 @@
 // Applies the cluster's settings to one host, and goes back if the host does not become ready with them.
 import type { SettingsTrial } from "../model/desired.ts";
 import type { ServerEndpoint } from "../model/endpoint.ts";
-import { recording, starting, type HostPlan, type HostState, type HostView } from "../model/plan.ts";
+import {
+  recording,
+  recordingWithWarning,
+  starting,
+  type HostPlan,
+  type HostState,
+  type HostView,
+} from "../model/plan.ts";
 import { governedSettings, sameSettings } from "../settings/shared-settings.ts";
 import { currentPeers, ownQuorum } from "./plan-incarnation.ts";
 
@@ -39,7 +46,10 @@ function planTrial({ desired, observed }: HostView, trial: SettingsTrial, state:
   const reason =
     failing === undefined ? `it was not ready within ${trialMsMax / 1_000} s` : `${component} keeps exiting`;
   const failure = { generation: trial.generation, values: shared, reason };
-  return recording({ settings: { ...trial.previous, failure } }, `going back to the previous settings: ${reason}`);
+  return recordingWithWarning(
+    { settings: { ...trial.previous, failure } },
+    `going back to the previous settings: ${reason}`,
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import type { ObservedHost, ProcessGroup, SettingsTarget, StoreTag } from "./obs
 
 /** Each action may be repeated, and a crash after any of them is only another observed state. */
 export type HostAction =
-  | { readonly kind: "record"; readonly change: HostChange; readonly announcement?: string }
+  | { readonly kind: "record"; readonly change: HostChange; readonly announcement?: string; readonly isWarning?: true }
   | { readonly kind: "issue-certificates" }
   /** Starts the group's missing processes and replaces its outdated ones. */
   | { readonly kind: "run"; readonly group: ProcessGroup }
@@ -58,6 +58,11 @@ export function starting(message: string, ...actions: readonly HostAction[]): Ho
 export function recording(change: HostChange, announcement?: string): HostPlan {
   const action: HostAction = { kind: "record", change, ...(announcement === undefined ? {} : { announcement }) };
   return starting("updating its state", action);
+}
+
+/** Records a change that the operator did not ask for, or may not expect. */
+export function recordingWithWarning(change: HostChange, announcement: string): HostPlan {
+  return starting("updating its state", { kind: "record", change, announcement, isWarning: true });
 }
 
 export function blocked(code: FailureCode, message: string, remedy: string): HostPlan {

@@ -6,6 +6,7 @@ import { durationText, hasFailed, messageOf, OperationError } from "@triarch/ope
 import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
 const clockSkewMaxMs = 60_000;
@@ -114,11 +115,7 @@ export async function firstAvailable<T>(apiUrls: readonly string[], call: (apiUr
 /** Repeats `attempt` while it throws `Unavailable`, and reports the first such failure. */
 export async function whenAvailable<T>(
   platform: Platform,
-  {
-    timeoutMs,
-    signal,
-    say,
-  }: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly say: (line: string) => void },
+  { timeoutMs, signal, logger }: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly logger: Logger },
   attempt: () => Promise<T>,
 ): Promise<T> {
   const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
@@ -130,7 +127,7 @@ export async function whenAvailable<T>(
       const isRotating = hasFailed(error, "unfinished");
       if (!(isRotating || error instanceof Unavailable)) throw error;
       if (platform.clock.monotonicMs() > deadlineMs + (isRotating ? rotationWaitMs : 0)) throw error;
-      if (failures === 0) say(`waiting: ${messageOf(error)}`);
+      if (failures === 0) logger.info({ error }, `waiting: ${messageOf(error)}`);
     }
     await platform.timers.sleep(Math.min(2_000, 200 + 50 * failures));
   }

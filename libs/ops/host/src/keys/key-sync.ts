@@ -32,6 +32,7 @@ import {
 } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
 import { pollPeer } from "../peers/peer-connections.ts";
@@ -46,16 +47,16 @@ export class KeySync {
   readonly #platform: Platform;
   readonly #machine: Machine;
   readonly #ownership: Ownership;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   #exchange: KeyringExchange | undefined;
   #offers: { readonly keyring: Keyring; readonly ledger: readonly LedgerEntry[] }[] = [];
   #installed: HostReport["installed"];
   /** This server's client certificates, by their content. */
   #entries = new Map<string, LedgerEntry>();
 
-  constructor(platform: Platform, machine: Machine, say: (line: string) => void) {
+  constructor(platform: Platform, machine: Machine, logger: Logger) {
     this.#platform = platform;
-    this.#say = say;
+    this.#logger = logger;
     this.#machine = machine;
     this.#ownership = ownershipOf(machine.topology);
   }
@@ -135,7 +136,7 @@ export class KeySync {
     return new KeyringExchange(this.#platform, keys, {
       call: (apiUrl, action, body) => this.#call(apiUrl, action, body),
       save: (changed) => writeEnrolledKeys(this.#platform, root, changed),
-      say: this.#say,
+      logger: this.#logger,
     });
   }
 

@@ -5,13 +5,14 @@ import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring 
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { PeersResponse } from "../peers/peer-client.ts";
 import { openKeyring, sealKeyring } from "./sealed-keyring.ts";
 
 export interface ExchangeEffects {
   readonly call: <T>(apiUrl: string, action: string, body: object) => Promise<T>;
   readonly save: (keys: EnrolledKeys) => Promise<void>;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
 export interface StoreMembers {
@@ -56,7 +57,10 @@ export class KeyringExchange {
         .catch((): PeersResponse => ({}));
       if (report?.endpoint.id !== endpoint.id || report?.installed?.serverKey !== installed.serverKey) continue;
       members[this.#ownerOf(endpoint.id)] = installed.serverKey;
-      this.#effects.say(`enrolled the key ${installed.serverKey} of server ${name}`);
+      this.#effects.logger.info(
+        { audit: true, member: name, serverKey: installed.serverKey },
+        `enrolled the key ${installed.serverKey} of server ${name}`,
+      );
     }
     if (JSON.stringify(members) === JSON.stringify(this.#keys.members)) return;
     await this.#effects.save({ ...this.#keys, members });
@@ -129,6 +133,9 @@ export class KeyringExchange {
     if (this.#logged.ids.has(id)) return;
     this.#logged.ids.add(id);
     const name = this.#store.members.find((member) => member.id === id)?.name || id;
-    this.#effects.say(`sent keyring ${keyring.serial} to server ${name} at ${where}`);
+    this.#effects.logger.info(
+      { audit: true, member: name, serial: keyring.serial, remoteAddress: where },
+      `sent keyring ${keyring.serial} to server ${name} at ${where}`,
+    );
   }
 }

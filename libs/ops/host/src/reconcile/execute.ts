@@ -3,6 +3,7 @@ import { assertDefined, assertNever } from "@triarch/base";
 import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/host-files";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 import type { Machine } from "../machine/machine.ts";
 import { adoptedSettings, settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
@@ -14,7 +15,7 @@ export interface Executor {
   readonly groups: ProcessGroups;
   readonly credentials: Credentials;
   readonly files: SharedFiles;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
 export async function execute(
@@ -24,7 +25,7 @@ export async function execute(
   action: HostAction,
   { quorumUrl }: Observation,
 ): Promise<void> {
-  const { machine, groups, credentials, files, say } = executor;
+  const { machine, groups, credentials, files, logger } = executor;
   const { name } = desired;
   const { network } = machine;
   const fetchFile = network && ((digest: string) => network.fetchFile(digest));
@@ -36,19 +37,23 @@ export async function execute(
   switch (action.kind) {
     case "record":
       await machine.record(name, action.change);
-      if (action.announcement !== undefined) say(action.announcement);
+      if (action.announcement !== undefined)
+        logger[action.isWarning === true ? "warn" : "info"](
+          { changed: Object.keys(action.change) },
+          action.announcement,
+        );
       return;
     case "issue-certificates":
-      if (await credentials.issue()) say("renewed certificates");
+      if (await credentials.issue()) logger.info({}, "renewed certificates");
       return groups.updateConfigs();
     case "run":
       return action.group === "port" ? machine.network?.openPort() : groups.run(name, action.group);
     case "stop":
       return action.group === "port" ? undefined : groups.stop(name, action.group);
-    case "set-store-aside":
-      return say(
-        `the previous store is kept in ${await setStoreAside(storeFolder(), machine.keptStoreSuffix, { platform })}`,
-      );
+    case "set-store-aside": {
+      const directory = await setStoreAside(storeFolder(), machine.keptStoreSuffix, { platform });
+      return logger.warn({ directory }, `the previous store is kept in ${directory}`);
+    }
     case "tag-store":
       return writeStoreTag(storeFolder(), action.tag, { platform });
     case "add-learner":
@@ -68,13 +73,16 @@ export async function execute(
         validateVirtualIp: (next) => network?.validateVirtualIp(next) ?? Promise.reject(localVirtualIpError()),
       });
       await machine.record(name, { settings });
-      if (settings.failure !== undefined) say(`cannot apply the new settings: ${settings.failure.reason}`);
-      if (settings.trial !== undefined) say("restarting components with new settings");
+      if (settings.failure !== undefined)
+        logger.error({ reason: settings.failure.reason }, `cannot apply the new settings: ${settings.failure.reason}`);
+      if (settings.trial !== undefined)
+        logger.info({ generation: settings.trial.generation }, "restarting components with new settings");
       return;
     }
     case "adopt-settings":
       await machine.record(name, { settings: await adoptedSettings(desired, action, { files, fetchFile }) });
-      return say(
+      return logger.warn(
+        { settings: action.names },
         `took the cluster's ${action.names.join(", ")}; remove other values from this server's flags and configuration file`,
       );
     case "restart":

@@ -16,6 +16,7 @@ import { messageOf, OperationError } from "@triarch/operation";
 import type { LedgerEntry } from "@triarch/pki";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import type { Supervisor } from "@triarch/supervisor";
+import { forwardingLogger, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -41,15 +42,14 @@ const affectingCredentials: readonly HostAction["kind"][] = [
   "adopt-settings",
 ];
 
-export interface ReconcilerOptions {
+export type ReconcilerOptions = LoggerOrSay & {
   readonly machine: Machine;
   readonly supervisor: Supervisor;
   readonly processes: () => readonly HostProcess[];
   readonly files: SharedFiles;
   /** Absent on an agent, and in a scratch cluster whose objects must not change. */
   readonly objects: ClusterObjects | undefined;
-  readonly say: (line: string) => void;
-}
+};
 
 /** A host's state at the end of a pass. */
 export interface HostOutcome {
@@ -63,12 +63,13 @@ export class Reconciler {
   readonly reports = new Map<string, HostReport>();
   readonly groups: ProcessGroups;
   readonly #options: ReconcilerOptions;
+  readonly #logger: Logger;
   readonly #credentials: Credentials;
   readonly #observer: Observer;
   readonly #keys: KeySync | AgentTrust;
   readonly #inTurn = serialQueue();
   /** The last line logged for each subject, so that a lasting condition is logged once. */
-  readonly #said = new Map<string, string>();
+  readonly #logged = new Map<string, string>();
   /** By host. No store responds at first, which is not worth a line until it has lasted. */
   readonly #quietUntilMs = new Map<string, number>();
   #period: Promise<CredentialPeriod | undefined> | undefined;
@@ -78,11 +79,12 @@ export class Reconciler {
     this.#platform = platform;
     const { machine, supervisor, processes, objects } = options;
     this.#options = options;
+    this.#logger = loggerOf(options);
     this.groups = new ProcessGroups(platform, supervisor, processes);
     this.#credentials = new Credentials(platform, machine);
     this.#keys =
       machine.topology.masters.length > 0
-        ? new KeySync(platform, machine, options.say)
+        ? new KeySync(platform, machine, this.#logger)
         : new AgentTrust(platform, machine);
     const parts = { machine, groups: this.groups, reports: this.reports };
     this.#observer = new Observer(platform, {
@@ -101,7 +103,7 @@ export class Reconciler {
       const outcomes = await this.pass().catch((error: unknown) => {
         // A disk or a file that cannot be read must not end a supervisor whose processes are running.
         if (!supervisor.hasChildren) throw error;
-        this.#sayOnce("pass", `cannot observe the host; retrying: ${explain(error)}`);
+        this.#warnOnce("pass", { error }, `cannot observe the host; retrying: ${explain(error)}`);
         return [];
       });
       if (supervisor.signal.aborted) return;
@@ -182,14 +184,16 @@ export class Reconciler {
   }
 
   async #reconcile(name: string): Promise<{ outcome: HostOutcome; observation: Observation }> {
-    const { machine, supervisor, files, say } = this.#options;
+    const { machine, supervisor, files } = this.#options;
     const prefix = machine.network === undefined ? `${name}: ` : "";
     const executor = {
       machine,
       groups: this.groups,
       credentials: this.#credentials,
       files,
-      say: (line: string) => say(prefix + line),
+      logger: forwardingLogger(({ level, fields, message }) =>
+        this.#logger[level]({ host: name, ...fields }, prefix + message),
+      ),
     };
     let previous = "";
     for (let step = 1; ; step++) {
@@ -228,8 +232,12 @@ export class Reconciler {
       ];
       const report = await this.#publish(view, state, problems);
       if (state.kind === "blocked" || state.kind === "refused")
-        this.#sayOnce(`${name} state`, `waiting: ${state.message}; ${state.remedy}`);
-      else if (state.kind === "ready") this.#said.delete(`${name} state`);
+        this.#warnOnce(
+          `${name} state`,
+          { host: name, state: state.kind, remedy: state.remedy },
+          `waiting: ${state.message}; ${state.remedy}`,
+        );
+      else if (state.kind === "ready") this.#logged.delete(`${name} state`);
       return { outcome: { report, failures, hasCredentials: view.observed.peers !== undefined }, observation };
     }
   }
@@ -239,13 +247,17 @@ export class Reconciler {
     const subject = `${name} quorum`;
     const nowMs = this.#platform.clock.monotonicMs();
     if (observed.quorum !== undefined) {
-      this.#said.delete(subject);
+      this.#logged.delete(subject);
       this.#quietUntilMs.set(name, nowMs);
     }
     const quietUntilMs = this.#quietUntilMs.get(name) ?? nowMs + quietStartMs;
     this.#quietUntilMs.set(name, quietUntilMs);
-    if (quorumFailures.length > 0 && nowMs >= quietUntilMs && !this.#said.has(subject))
-      this.#sayOnce(subject, `${name} cannot read the members yet: ${quorumFailures.join("; ")}`);
+    if (quorumFailures.length > 0 && nowMs >= quietUntilMs && !this.#logged.has(subject))
+      this.#warnOnce(
+        subject,
+        { host: name, failures: quorumFailures },
+        `${name} cannot read the members yet: ${quorumFailures.join("; ")}`,
+      );
   }
 
   /** The hosts of one machine share their keys, so the first does it for all. */
@@ -283,18 +295,19 @@ export class Reconciler {
   async #attempt(what: string, task: () => Promise<unknown>, prefix = ""): Promise<unknown> {
     try {
       await task();
-      this.#said.delete(prefix + what);
+      this.#logged.delete(prefix + what);
       return undefined;
     } catch (error) {
       if (!this.#options.supervisor.signal.aborted)
-        this.#sayOnce(prefix + what, `${prefix}cannot ${what}; retrying: ${explain(error)}`);
+        this.#warnOnce(prefix + what, { action: what, error }, `${prefix}cannot ${what}; retrying: ${explain(error)}`);
       return error;
     }
   }
 
-  #sayOnce(subject: string, line: string): void {
-    if (this.#said.get(subject) !== line) this.#options.say(line);
-    this.#said.set(subject, line);
+  /** Repetitions are logged at `debug`. */
+  #warnOnce(subject: string, fields: object, line: string): void {
+    this.#logger[this.#logged.get(subject) === line ? "debug" : "warn"](fields, line);
+    this.#logged.set(subject, line);
   }
 }
 

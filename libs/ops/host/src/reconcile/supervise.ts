@@ -13,19 +13,19 @@ import { mayRunMaster, typedSettings } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
 import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
+import { loggerOf, type LoggerOrSay } from "@triarch/telemetry";
 import type { Machine } from "../machine/machine.ts";
 import { Reconciler } from "./reconciler.ts";
 
-export interface SuperviseOptions {
+export type SuperviseOptions = LoggerOrSay & {
   readonly machine: Machine;
-  readonly say: (line: string) => void;
   /** Runs no other component, and leaves the Cluster and Host objects alone. */
   readonly mastersOnly?: boolean | undefined;
   /** Further requests of the control socket. */
   readonly requests?: SupervisorOptions["requests"];
   readonly aroundMasterStop?: SupervisorOptions["aroundMasterStop"];
   readonly lasting?: SupervisorOptions["lasting"];
-}
+};
 
 export interface Supervised {
   readonly supervisor: Supervisor;
@@ -36,19 +36,26 @@ export interface Supervised {
 
 /** Starts nothing. */
 export function supervise(options: SuperviseOptions, { platform = systemPlatform }: OnPlatform = {}): Supervised {
-  const { machine, say, mastersOnly = false, requests, aroundMasterStop, lasting } = options;
+  const logger = loggerOf(options);
+  const { machine, mastersOnly = false, requests, aroundMasterStop, lasting } = options;
   const supervisor: Supervisor = new Supervisor(
     {
       paths: machine.topology.paths,
-      say,
+      logger,
       logSizeBytesMax: () => typedSettings(machine.topology.settings).logMaxSize * 1024 * 1024,
       aroundMasterStop,
       lasting,
       obstacle: (spec) => storeObstacle(platform, machine, spec),
       candidateExited: ({ name }, lease) => {
         releaseLease(machine.topology, lease, supervisor.signal, { platform }).then(
-          (released) => released && say(`released Lease ${lease.name}, which ${name} held`),
-          (error: unknown) => say(`cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`),
+          (released) =>
+            released &&
+            logger.info({ lease: lease.name, process: name }, `released Lease ${lease.name}, which ${name} held`),
+          (error: unknown) =>
+            logger.warn(
+              { lease: lease.name, process: name, error },
+              `cannot release Lease ${lease.name}; it will expire: ${messageOf(error)}`,
+            ),
         );
       },
       requests: {
@@ -74,7 +81,7 @@ export function supervise(options: SuperviseOptions, { platform = systemPlatform
   const files = new SharedFiles(machine.topology.paths.pki, { platform });
   const objects =
     machine.topology.masters.length > 0 && !mastersOnly
-      ? new ClusterObjects({ machine, ports: systemPorts(platform, machine), signal: supervisor.signal, say })
+      ? new ClusterObjects({ machine, ports: systemPorts(platform, machine), signal: supervisor.signal, logger })
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
   const processes = (): readonly HostProcess[] => {
@@ -87,7 +94,7 @@ export function supervise(options: SuperviseOptions, { platform = systemPlatform
     }
     return cached.processes;
   };
-  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, say }, { platform });
+  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, logger }, { platform });
   return { supervisor, reconciler, files, objects };
 }
 

@@ -11,7 +11,7 @@ import { dayMs, parseCsr, signCsr } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { HttpFailure, readJson } from "@triarch/supervisor";
 import type { PortRoutesOptions } from "./port-routes.ts";
-import { callerOf, requireAdministrator } from "./supervisor-port.ts";
+import { callerFields, callerOf, requireAdministrator } from "./supervisor-port.ts";
 
 /** POST /v1/snapshots lists the snapshots and segments in the request's `directory`, by default in the server's own. */
 export interface SnapshotsResponse {
@@ -41,7 +41,7 @@ export async function handleAdminRoute(
 async function grantAccess(
   request: IncomingMessage,
   csrPem: string,
-  { host, supervised, say }: PortRoutesOptions,
+  { host, supervised, logger }: PortRoutesOptions,
 ): Promise<AccessGrant> {
   await parseCsr(csrPem).catch((error: unknown) => {
     throw new HttpFailure(400, messageOf(error));
@@ -59,7 +59,10 @@ async function grantAccess(
     nowMs,
     validityDays,
   });
-  say(`granted store access to ${JSON.stringify(callerOf(request)?.commonName)} from ${request.socket.remoteAddress}`);
+  logger.info(
+    { audit: true, ...callerFields(request) },
+    `granted store access to ${JSON.stringify(callerOf(request)?.commonName)} from ${request.socket.remoteAddress}`,
+  );
   const { clusterId, servers, settings } = host.spec;
   return {
     clusterId,

@@ -2,6 +2,7 @@
 // A mark can make every client relist, so it is signed: a node cannot invent one. Agents never load this module.
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { requireKeyPair } from "@triarch/host-files";
+import type { Logger } from "@triarch/telemetry";
 import { exchangeHistoryMark } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -24,12 +25,12 @@ function signatureOf(mark: Uint8Array, keyPem: string): Buffer {
 
 export class AgentMarks {
   readonly #host: InstalledHost;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   #wasDeferred = false;
 
-  constructor(host: InstalledHost, say: (line: string) => void) {
+  constructor(host: InstalledHost, logger: Logger) {
     this.#host = host;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   /**
@@ -45,10 +46,11 @@ export class AgentMarks {
       desired.endpoint.etcdUrl,
       verifiedMark(presented, keyPem),
     );
-    const finding = `warning: the servers were reverted to an earlier state than ${agent} has seen`;
-    if (response.hasSkipped) this.#say(`${finding}; all clients now relist`);
+    const finding = `the servers were reverted to an earlier state than ${agent} has seen`;
+    if (response.hasSkipped) this.#logger.warn({ node: agent }, `${finding}; all clients now relist`);
     if (!response.isDeferred) return signMark(response.mark, keyPem);
-    if (!this.#wasDeferred) this.#say(`${finding}; clients relist once every member has run this release`);
+    if (!this.#wasDeferred)
+      this.#logger.warn({ node: agent }, `${finding}; clients relist once every member has run this release`);
     this.#wasDeferred = true;
     return undefined;
   }

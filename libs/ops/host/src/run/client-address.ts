@@ -3,6 +3,7 @@
 import { serverClient } from "@triarch/access";
 import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
 import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
+import type { Logger } from "@triarch/telemetry";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -16,13 +17,13 @@ const probeIntervalMs = 100;
 export class ClientAddress {
   readonly #host: InstalledHost;
   readonly #virtualIp: Pick<VirtualIp, "response">;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   #check = { key: "", sinceMs: 0, hasResponded: false };
 
-  constructor(host: InstalledHost, virtualIp: Pick<VirtualIp, "response">, say: (line: string) => void) {
+  constructor(host: InstalledHost, virtualIp: Pick<VirtualIp, "response">, logger: Logger) {
     this.#host = host;
     this.#virtualIp = virtualIp;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   /** The outcome as the operator and systemd see it: ready only once the address in the kubeconfig has responded. */
@@ -49,7 +50,7 @@ export class ClientAddress {
     const address = typedSettings(spec.settings).virtualIp;
     return this.#bypass(
       address,
-      `warning: the virtual IP ${address} does not respond, so the kubeconfig names ${ownUrl} until it does; ` +
+      `the virtual IP ${address} does not respond, so the kubeconfig names ${ownUrl} until it does; ` +
         "`triarch status` shows the cause, and `triarch config set virtual-ip ADDRESS` changes it",
     );
   }
@@ -63,7 +64,8 @@ export class ClientAddress {
     } catch {
       return false;
     }
-    this.#say(announcement);
+    const level = silentVirtualIp === undefined ? "info" : "warn";
+    this.#logger[level]({ url: this.#host.topology.urls.kubectl, silentVirtualIp }, announcement);
     return true;
   }
 

@@ -6,7 +6,7 @@ import { readQuorum } from "../reconcile/store-members.ts";
 import type { PortRoutesOptions } from "./port-routes.ts";
 
 /** The caller has authorized the request. @returns the id of the member that has lost its store */
-export function discardStore({ host, exchange, supervised, say }: PortRoutesOptions): Promise<{ id: string }> {
+export function discardStore({ host, exchange, supervised, logger }: PortRoutesOptions): Promise<{ id: string }> {
   const { reconciler, objects } = supervised();
   return reconciler.change(async () => {
     const { desired, topology } = host;
@@ -22,7 +22,7 @@ export function discardStore({ host, exchange, supervised, say }: PortRoutesOpti
       turnHolder: turnHolder({ rollout: objects?.rollout, operations: objects?.operations }),
     });
     if (obstacle !== undefined) throw new HttpFailure(409, `${name} keeps its store: ${obstacle}`);
-    say("drill: deleting the store");
+    logger.warn({ member: name }, "drill: deleting the store");
     await reconciler.groups.stop(name, "master");
     // It is renamed first, so that a crash leaves no half of a store.
     await host.platform.files.rm(await setStoreAside(master.dataDir, "drill", { platform: host.platform }), {

@@ -36,7 +36,7 @@ import { prepareRejoin } from "./rejoin.ts";
 import type { HostContext } from "./run-host.ts";
 
 /** @throws OperationError that names the cause and the remedy */
-export async function enroll(
+export async function enrollHost(
   options: HostOptions,
   context: HostContext,
   { platform = systemPlatform }: OnPlatform = {},
@@ -82,7 +82,7 @@ async function preflight(
   platform: Platform,
   outline: HostOutline,
   paths: HostPaths,
-  { say }: HostContext,
+  { logger }: HostContext,
 ): Promise<void> {
   await requireFiles(outline.settings, { platform });
   const checks = [
@@ -92,7 +92,8 @@ async function preflight(
   requirePassed(checks);
   if (!platform.files.existsSync(paths.spec))
     checks.push(...(await checkSurroundings(outline, undefined, { platform, isNew: true })));
-  for (const { result, detail, remedy } of checks) if (result === "warning") say(`warning: ${detail}; ${remedy}`);
+  for (const { name, result, detail, remedy } of checks)
+    if (result === "warning") logger.warn({ check: name, remedy }, `${detail}; ${remedy}`);
 }
 
 async function joinCluster(
@@ -207,7 +208,7 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
       remedy: "stop it first",
     });
   if (await supervisor.hasLeftOvers()) {
-    context.say("stopping the processes that a killed supervisor left running");
+    context.logger.warn({}, "stopping the processes that a killed supervisor left running");
     await supervisor.stopLeftOvers();
   }
   // The ports cannot be checked at an address that is gone. The reconciler waits for it, or follows the new one.
@@ -229,12 +230,13 @@ async function reopen(host: InstalledHost, options: HostOptions, context: HostCo
   if (JSON.stringify(next) !== JSON.stringify(spec)) await host.update(next);
   if (options.rejoin) await prepareRejoin(host, options, context);
   else if (typedSettings(settings).standby !== typedSettings(spec.settings).standby)
-    context.say(
-      "warning: --standby takes effect at the next --rejoin; `triarch member promote` gives a standby a vote",
+    context.logger.warn(
+      { setting: "standby" },
+      "--standby takes effect at the next --rejoin; `triarch member promote` gives a standby a vote",
     );
   if (spec.role === "agent" && options.joinUrl !== undefined) {
     await registerAgain(host, options).catch((error: unknown) =>
-      context.say(`continuing with the stored credentials: ${messageOf(error)}`),
+      context.logger.warn({ error }, `continuing with the stored credentials: ${messageOf(error)}`),
     );
   }
   return host;

@@ -2,12 +2,13 @@
 import { MemberAccess, openCluster } from "@triarch/access";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 
 export async function handOverLeadership(
   platform: Platform,
   dataDir: string,
   name: string,
-  say: (line: string) => void,
+  logger: Logger,
 ): Promise<void> {
   try {
     const access = MemberAccess.of(await openCluster({ dataDir }, { platform }));
@@ -17,8 +18,11 @@ export async function handOverLeadership(
     const [next] = followers.sort((left, right) => (left.lag ?? 0) - (right.lag ?? 0));
     if (own === undefined || next === undefined) return;
     await access.requestAt(own.clientUrls[0] ?? "", (client) => client.moveLeader(next.id));
-    say(`the machine is shutting down; ${next.name} now leads the store`);
+    logger.info({ leader: next.name }, `the machine is shutting down; ${next.name} now leads the store`);
   } catch (error) {
-    say(`the machine is shutting down, and the leadership could not be transferred: ${messageOf(error)}`);
+    logger.warn(
+      { error },
+      `the machine is shutting down, and the leadership could not be transferred: ${messageOf(error)}`,
+    );
   }
 }

@@ -11,6 +11,7 @@ import {
 import { compareVersions, guardOutlives, type SupervisorEnding } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { LastingProcess } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import { isOwnAddress } from "../machine/checks.ts";
 import { hasMachineNetwork, ownService, reasonForSignal } from "../machine/systemd-service.ts";
 import { guardUnit } from "../machine/systemd-unit.ts";
@@ -21,7 +22,7 @@ export interface HostGuardOptions {
   readonly spec: HostSpec;
   /** This start gives the host another address or other credentials. */
   readonly isChanging: boolean;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
 /** systemd knows what a `signal` stands for. */
@@ -31,29 +32,24 @@ export class HostGuard {
   readonly process: LastingProcess;
   readonly #platform: Platform;
   readonly #service: string | undefined;
-  readonly #say: HostGuardOptions["say"];
+  readonly #logger: Logger;
   #started: HostProcess | undefined;
   #fate: "left" | "stopped" | undefined;
 
-  private constructor(
-    platform: Platform,
-    process: LastingProcess,
-    service: string | undefined,
-    say: HostGuardOptions["say"],
-  ) {
+  private constructor(platform: Platform, process: LastingProcess, service: string | undefined, logger: Logger) {
     this.#platform = platform;
     this.process = process;
     this.#service = service;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   /** Copies the programs, and starts or adopts the guard. No other supervisor may be running. */
   static async start(platform: Platform, options: HostGuardOptions): Promise<HostGuard> {
-    const { paths, spec, say } = options;
-    const [service] = await Promise.all([ownService(platform), keepHostPrograms(platform, paths, say)]);
+    const { paths, spec, logger } = options;
+    const [service] = await Promise.all([ownService(platform), keepHostPrograms(platform, paths, logger)]);
     const unit = service !== undefined && (await hasMachineNetwork(platform)) ? guardUnit(service, paths) : undefined;
-    const process = new LastingProcess(platform, { name: hostGuardName, paths, unit, say });
-    const guard = new HostGuard(platform, process, service, say);
+    const process = new LastingProcess(platform, { name: hostGuardName, paths, unit, logger });
+    const guard = new HostGuard(platform, process, service, logger);
     const wanted = guardOf(hostTopology(spec, paths));
     if (wanted === undefined) await process.stop();
     else if (process.placement.isInherited || (await isEstablished(platform, options))) {
@@ -75,7 +71,8 @@ export class HostGuard {
       this.#fate = "stopped";
       return this.process.stop();
     }
-    if (this.#fate === undefined) this.#say("the guard of node failover keeps running");
+    if (this.#fate === undefined)
+      this.#logger.info({ process: hostGuardName }, "the guard of node failover keeps running");
     this.#fate = "left";
     await this.process.leave();
   }

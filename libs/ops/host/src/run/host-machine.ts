@@ -2,6 +2,7 @@
 import { readTls, withHostChange } from "@triarch/host-files";
 import { typedSettings } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
+import type { Logger } from "@triarch/telemetry";
 import { checkAccidentalMove } from "../machine/accidental-move.ts";
 import { deviceOf, successorOf } from "../machine/address-candidates.ts";
 import { isOwnAddress, readNetworkState } from "../machine/checks.ts";
@@ -18,10 +19,10 @@ export interface HostMachineParts {
   readonly exchange: PeerExchange;
   readonly port: SupervisorPort;
   readonly installation?: HostInstallation | undefined;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
-export function hostMachine({ host, exchange, port, installation, say }: HostMachineParts): Machine {
+export function hostMachine({ host, exchange, port, installation, logger }: HostMachineParts): Machine {
   let chores: ServerChores | undefined;
   return {
     get topology() {
@@ -49,13 +50,13 @@ export function hostMachine({ host, exchange, port, installation, say }: HostMac
         // A server that rejects it has forgotten the join, and repeating it would not help.
         await host.call("finish").catch((error: unknown) => {
           if (hasFailed(error, "unavailable")) throw error;
-          say(`cannot confirm the join: ${messageOf(error)}`);
+          logger.warn({ error }, `cannot confirm the join: ${messageOf(error)}`);
         });
         host.mustConfirm = false;
       },
       maintain: async (quorum) => {
         exchange.follow(quorum);
-        chores ??= new (await import("./server-chores.ts")).ServerChores(host, say);
+        chores ??= new (await import("./server-chores.ts")).ServerChores(host, logger);
         await chores.run(quorum);
       },
     },

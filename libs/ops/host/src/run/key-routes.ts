@@ -21,7 +21,7 @@ import { HttpFailure, readJson } from "@triarch/supervisor";
 import { readRevoked, revokedDigest } from "../keys/revoked-list.ts";
 import type { AgentReceipt } from "../peers/agent-receipts.ts";
 import type { PortRoutesOptions } from "./port-routes.ts";
-import { callerOf, describeCaller, isAdministrator, requireAdministrator } from "./supervisor-port.ts";
+import { callerFields, callerOf, describeCaller, isAdministrator, requireAdministrator } from "./supervisor-port.ts";
 
 /** The response to POST /v1/renew, whose request is `{ csrPem }`. */
 export interface Renewal {
@@ -46,7 +46,10 @@ export async function handleKeyRoute(request: IncomingMessage, options: PortRout
   if (request.url === "/v1/renew") return renew(request, options);
   requireAdministrator(request, "keys and certificates");
   if (request.url === "/v1/secrets-keys") {
-    options.say(`sent the keys of Secrets to ${describeCaller(request)}`);
+    options.logger.info(
+      { audit: true, ...callerFields(request) },
+      `sent the keys of Secrets to ${describeCaller(request)}`,
+    );
     return (await readKeyring(options.host.paths.pki, { platform: options.host.platform })).secrets;
   }
   const body = await readJson(request);
@@ -57,12 +60,15 @@ export async function handleKeyRoute(request: IncomingMessage, options: PortRout
 async function exchangeKeys(
   request: IncomingMessage,
   body: unknown,
-  { supervised, say }: PortRoutesOptions,
+  { supervised, logger }: PortRoutesOptions,
 ): Promise<unknown> {
   try {
     return await supervised().reconciler.exchangeKeys(body, request.socket.remoteAddress ?? "");
   } catch (error) {
-    say(`sent no keys to ${describeCaller(request)}: ${messageOf(error)}`);
+    logger.warn(
+      { audit: true, ...callerFields(request), error },
+      `sent no keys to ${describeCaller(request)}: ${messageOf(error)}`,
+    );
     throw error;
   }
 }
@@ -71,7 +77,7 @@ async function exchangeKeys(
 async function exchangeRecoveryKey(
   body: unknown,
   user: string | undefined,
-  { host, supervised, say }: PortRoutesOptions,
+  { host, supervised, logger }: PortRoutesOptions,
 ): Promise<{ readonly key: RecoveryKey | undefined }> {
   const { pki } = host.paths;
   const { key: offered } = Object(body) as { readonly key?: unknown };
@@ -85,10 +91,14 @@ async function exchangeRecoveryKey(
         platform: host.platform,
       }),
     );
-    say(`${user} exported the recovery key ${offered.recipient}`);
+    logger.info(
+      { audit: true, user, recipient: offered.recipient },
+      `${user} exported the recovery key ${offered.recipient}`,
+    );
   }
   const { recovery: key } = await readKeyring(pki, { platform: host.platform });
-  if (offered === undefined && key?.identity !== undefined) say(`${user} read the private recovery key`);
+  if (offered === undefined && key?.identity !== undefined)
+    logger.info({ audit: true, user }, `${user} read the private recovery key`);
   return { key };
 }
 
@@ -118,7 +128,7 @@ async function exchangeLedger(
 }
 
 /** The new certificate has the caller's names and expiry, and is revoked with the caller's. */
-async function renew(request: IncomingMessage, { host, supervised, say }: PortRoutesOptions): Promise<Renewal> {
+async function renew(request: IncomingMessage, { host, supervised, logger }: PortRoutesOptions): Promise<Renewal> {
   const caller = callerOf(request);
   const nowMs = host.platform.clock.nowMs();
   const ledger = await readLedger(host.paths.pki, nowMs, { platform: host.platform });
@@ -155,6 +165,6 @@ async function renew(request: IncomingMessage, { host, supervised, say }: PortRo
     platform: host.platform,
   });
   supervised().reconciler.wake();
-  say(`renewed the kubeconfig of ${describeCaller(request)}`);
+  logger.info({ audit: true, ...callerFields(request) }, `renewed the kubeconfig of ${describeCaller(request)}`);
   return { caPem: ca.certificatePem, certificatePem };
 }

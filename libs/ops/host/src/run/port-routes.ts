@@ -21,6 +21,7 @@ import {
   type ServerEndpoint,
 } from "@triarch/host-plan";
 import { HttpFailure, readJson } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import { readRevoked } from "../keys/revoked-list.ts";
 import type { AgentMarks } from "./agent-marks.ts";
 import type { AgentReceipts } from "../peers/agent-receipts.ts";
@@ -32,7 +33,7 @@ import type { RemovedAgents } from "../peers/removed-agents.ts";
 import type { Supervised } from "../reconcile/supervise.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";
-import { callerOf, describeCaller, requireAdministrator } from "./supervisor-port.ts";
+import { callerFields, callerOf, describeCaller, requireAdministrator } from "./supervisor-port.ts";
 
 const bodyBytesMax = 64 * 1024;
 
@@ -49,7 +50,7 @@ export interface PortRoutesOptions {
   readonly supervised: () => Supervised;
   readonly faults: FaultHandler | undefined;
   readonly virtualIp: VirtualIp;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
 export class PortRoutes {
@@ -104,7 +105,7 @@ export class PortRoutes {
   }
 
   async #join(action: "join" | "sign" | "finish" | "abort", request: IncomingMessage): Promise<unknown> {
-    const { host, exchange, say } = this.#options;
+    const { host, exchange, logger } = this.#options;
     const body = await readJson(request, bodyBytesMax);
     const { JoinService } = await import("../join/join-service.ts");
     const service = new JoinService(this.#options.host.platform, {
@@ -117,8 +118,15 @@ export class PortRoutes {
     if (action !== "join") return service[action](body);
     const response = await service.join(body);
     const { role, name } = body as JoinRequest;
-    say(`admitted ${role} ${name} from ${request.socket.remoteAddress}`);
-    if (role === "server") say(`sent the keys to server ${name} at ${request.socket.remoteAddress}, for a join token`);
+    logger.info(
+      { audit: true, role, node: name, remoteAddress: request.socket.remoteAddress },
+      `admitted ${role} ${name} from ${request.socket.remoteAddress}`,
+    );
+    if (role === "server")
+      logger.info(
+        { audit: true, member: name, remoteAddress: request.socket.remoteAddress },
+        `sent the keys to server ${name} at ${request.socket.remoteAddress}, for a join token`,
+      );
     return { ...response, incarnation: await exchange.signedIncarnation() } satisfies JoinResponse;
   }
 
@@ -174,7 +182,7 @@ export class PortRoutes {
 
   /** The rest of the response does not depend on the member. */
   async #exchangeMark(agent: string, presented: unknown): Promise<string | undefined> {
-    this.#marks ??= new (await import("./agent-marks.ts")).AgentMarks(this.#options.host, this.#options.say);
+    this.#marks ??= new (await import("./agent-marks.ts")).AgentMarks(this.#options.host, this.#options.logger);
     return this.#marks.exchange(agent, presented).catch(() => undefined);
   }
 
@@ -219,7 +227,10 @@ export class PortRoutes {
     if (typeof content === "string") return files.write(Buffer.from(content, "base64")).then(() => ({}));
     const stored = await files.read(String(digest));
     if (stored === undefined) throw new HttpFailure(404, "this server does not have that file");
-    this.#options.say(`sent the file ${digest} to ${describeCaller(request)}`);
+    this.#options.logger.info(
+      { audit: true, ...callerFields(request), digest },
+      `sent the file ${digest} to ${describeCaller(request)}`,
+    );
     return { content: Buffer.from(stored).toString("base64") };
   }
 

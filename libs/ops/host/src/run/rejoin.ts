@@ -43,7 +43,7 @@ export async function prepareRejoin(host: InstalledHost, options: HostOptions, c
   } catch (error) {
     // A configuration file may still name the token of the first join.
     if (otherCasAt !== undefined || context.signal.aborted) throw error;
-    context.say(`continuing without the token: ${messageOf(error)}`);
+    context.logger.warn({ error }, `continuing without the token: ${messageOf(error)}`);
   }
   if (admission !== undefined && !isListed(spec, admission.servers)) return takeKeys(host, admission, context);
   if (otherCasAt !== undefined) {
@@ -95,7 +95,7 @@ async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken
 }
 
 /** It may be interrupted and repeated. The revocations and the keys of Secrets that this server knows are kept. */
-async function takeKeys(host: InstalledHost, admission: JoinResponse, { say }: HostContext): Promise<void> {
+async function takeKeys(host: InstalledHost, admission: JoinResponse, { logger }: HostContext): Promise<void> {
   const { pki } = host.paths;
   const { [keyringName]: content, ...files } = admission.pki;
   const received = content === undefined ? emptyKeyring : parseKeyring(content, "the cluster's keyring");
@@ -112,5 +112,5 @@ async function takeKeys(host: InstalledHost, admission: JoinResponse, { say }: H
   for (const [name, file] of Object.entries(files))
     await writePrivateFile(join(pki, basename(name)), file, undefined, { platform: host.platform });
   host.mustConfirm = true;
-  say(`received the cluster's keys; the previous ones are kept in ${kept}`);
+  logger.info({ directory: kept }, `received the cluster's keys; the previous ones are kept in ${kept}`);
 }

@@ -1,11 +1,9 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
 import { join } from "node:path";
-import type { HostPaths } from "@triarch/host-files";
 import { typedSettings } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine";
-import { messageOf, printable } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { glibcAllocator, shrinkWhenIdle } from "@triarch/telemetry";
+import { messageOf } from "@triarch/operation";
+import { glibcAllocator, shrinkWhenIdle, type Logger } from "@triarch/telemetry";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
@@ -23,7 +21,7 @@ import { SupervisorPort } from "./supervisor-port.ts";
 
 export interface HostContext {
   readonly signal: AbortSignal;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
   /** The `--config` file, which the host reads again when it restarts for an upgrade. */
   readonly configFile?: string | undefined;
 }
@@ -32,34 +30,34 @@ export interface HostContext {
 export async function runHost(host: InstalledHost, context: HostContext, startedGuard?: HostGuard): Promise<void> {
   const { platform, paths, spec } = host;
   const isChanging = spec.addressHistory?.requested !== undefined;
-  const guard = startedGuard ?? (await HostGuard.start(platform, { paths, spec, isChanging, say: context.say }));
+  const guard = startedGuard ?? (await HostGuard.start(platform, { paths, spec, isChanging, logger: context.logger }));
   await guard.endOnFailure(context.signal, superviseHost(host, guard, context));
 }
 
 async function superviseHost(
   host: InstalledHost,
   guard: HostGuard,
-  { signal, say, configFile }: HostContext,
+  { signal, logger, configFile }: HostContext,
 ): Promise<void> {
   (await glibcAllocator())?.fixThresholds();
   shrinkWhenIdle();
   const installation = new SelfRestart(host.platform, {
     host,
     configFile,
-    say,
+    logger,
     stop: (reason) => void supervisor.stop(reason),
   });
-  const notifier = new ServiceNotifier(host.platform, host.platform.process.env, say);
+  const notifier = new ServiceNotifier(host.platform, host.platform.process.env, logger);
   const faultModule = typedSettings(host.spec.settings).allowFaults ? await import("./faults.ts") : undefined;
-  const faults = await faultModule?.faultHandler(host, say);
+  const faults = await faultModule?.faultHandler(host, logger);
   const exchange = new PeerExchange(host.platform, {
     desired: () => host.desired,
     paths: host.paths,
     joinUrl: host.joinUrl,
   });
-  const virtualIp = new VirtualIp(host.platform, host, say);
+  const virtualIp = new VirtualIp(host.platform, host, logger);
   const receipts = new AgentReceipts();
-  const routes = new PortRoutes({ host, exchange, receipts, faults, virtualIp, say, supervised: () => supervised });
+  const routes = new PortRoutes({ host, exchange, receipts, faults, virtualIp, logger, supervised: () => supervised });
   const port = new SupervisorPort(host, (request) => routes.handle(request));
   let failure: { readonly error: unknown } | undefined;
   let isRejected = false;
@@ -70,8 +68,8 @@ async function superviseHost(
   };
   const supervised = supervise(
     {
-      machine: hostMachine({ host, exchange, port, installation, say }),
-      say,
+      machine: hostMachine({ host, exchange, port, installation, logger }),
+      logger,
       aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
       lasting: { process: guard.process, end: () => guard.end(ending()) },
     },
@@ -79,11 +77,11 @@ async function superviseHost(
   );
   const { supervisor, reconciler } = supervised;
   if (guard.started !== undefined) reconciler.groups.add(guard.started);
-  const watch = new StartWatch(host.platform, host, supervisor, say);
-  const clientAddress = new ClientAddress(host, virtualIp, say);
+  const watch = new StartWatch(host.platform, host, supervisor, logger);
+  const clientAddress = new ClientAddress(host, virtualIp, logger);
   const stop = (): void => void supervisor.stop("requested");
   const stopped = new AbortController();
-  if (host.spec.role === "server") void handOverAtShutdown(host, say, stopped.signal);
+  if (host.spec.role === "server") void handOverAtShutdown(host, logger, stopped.signal);
   try {
     await host.chooseHealthPorts();
     await supervisor.open();
@@ -105,37 +103,37 @@ async function superviseHost(
   stopped.abort();
   await virtualIp.close();
   const isInterruptedJoin = host.spec.joining === true && (failure !== undefined || signal.aborted);
-  const withdrawn = isInterruptedJoin && (await withdraw(host, say));
+  const withdrawn = isInterruptedJoin && (await withdraw(host, logger));
   port.close();
   await faults?.close();
   await supervisor.stop("the start failed");
   await guard.end(ending());
-  if (withdrawn) await discardJoin(host, say);
+  if (withdrawn) await discardJoin(host, logger);
   if (failure !== undefined && !signal.aborted) throw failure.error;
   if (!signal.aborted) installation.replaceProcessIfRequested();
 }
 
 /** Without logind, the master still hands over when it is stopped. */
-function handOverAtShutdown(host: InstalledHost, say: HostContext["say"], signal: AbortSignal): Promise<void> {
+function handOverAtShutdown(host: InstalledHost, logger: Logger, signal: AbortSignal): Promise<void> {
   const prepare = async (): Promise<void> =>
-    (await import("./hand-over.ts")).handOverLeadership(host.platform, host.paths.root, host.spec.name, say);
+    (await import("./hand-over.ts")).handOverLeadership(host.platform, host.paths.root, host.spec.name, logger);
   return watchShutdown({ reason: "Transferring the store's leadership", prepare, warn: () => undefined }, signal, {
     platform: host.platform,
   });
 }
 
 /** @returns whether the cluster has no member that needs this host's data */
-async function withdraw(host: InstalledHost, say: HostContext["say"]): Promise<boolean> {
+async function withdraw(host: InstalledHost, logger: Logger): Promise<boolean> {
   try {
     return host.spec.role === "agent" || (await (await import("./withdraw.ts")).withdrawLearner(host));
   } catch (error) {
-    say(`cannot roll back the join; run the command again to resume it: ${messageOf(error)}`);
+    logger.error({ error }, `cannot roll back the join; run the command again to resume it: ${messageOf(error)}`);
     return false;
   }
 }
 
 /** The directory was empty before the join. host.json goes last, so that an interrupted removal is still recognised. */
-async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promise<void> {
+async function discardJoin(host: InstalledHost, logger: Logger): Promise<void> {
   const { root, spec } = host.paths;
   try {
     await host.call("abort").catch((error: unknown) => {
@@ -147,21 +145,8 @@ async function discardJoin(host: InstalledHost, say: HostContext["say"]): Promis
     );
     for (const path of [...entries.map((entry) => join(root, entry)), spec])
       await host.platform.files.rm(path, { recursive: true, force: true });
-    say("rolled back the join");
+    logger.info({}, "rolled back the join");
   } catch (error) {
-    say(`cannot roll back the join; run the command again: ${messageOf(error)}`);
+    logger.error({ error }, `cannot roll back the join; run the command again: ${messageOf(error)}`);
   }
-}
-
-/** Writes a line to standard error, and to the supervisor's log if its folder exists and has space. */
-export function hostLogger(paths: HostPaths, { platform = systemPlatform }: OnPlatform = {}): HostContext["say"] {
-  return (message) => {
-    const line = `${new Date(platform.clock.nowMs()).toISOString()} ${printable(message)}`;
-    platform.process.stderr.write(`${line}\n`);
-    try {
-      platform.files.appendFileSync(paths.log("supervisor"), `${line}\n`, { mode: 0o600 });
-    } catch {
-      // Standard error has the line.
-    }
-  };
 }

@@ -6,13 +6,14 @@ import { tryCommand } from "@triarch/machine";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { installationFolder, keepPrograms } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { HostInstallation } from "../machine/machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
 export interface SelfRestartOptions {
   readonly host: InstalledHost;
   readonly configFile: string | undefined;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
   /** Begins the supervisor's shutdown. */
   readonly stop: (reason: string) => void;
 }
@@ -23,13 +24,12 @@ const checkTimeoutMs = 120_000;
 const checkIntervalMsMin = 10_000;
 
 /** A full disk must not keep the host from starting. */
-export async function keepHostPrograms(
-  platform: Platform,
-  paths: HostPaths,
-  say: (line: string) => void,
-): Promise<void> {
+export async function keepHostPrograms(platform: Platform, paths: HostPaths, logger: Logger): Promise<void> {
   await keepPrograms(paths, { platform }).catch((error: unknown) =>
-    say(`warning: cannot copy the programs, so restart this host as soon as you install others: ${messageOf(error)}`),
+    logger.warn(
+      { error },
+      `cannot copy the programs, so restart this host as soon as you install others: ${messageOf(error)}`,
+    ),
   );
 }
 

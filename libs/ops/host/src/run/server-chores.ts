@@ -4,6 +4,7 @@ import { HostRegistry, Reservations } from "@triarch/enrollment";
 import { isListening } from "@triarch/host-files";
 import { addressOf, lifecycleProgress, typedSettings, type Quorum, type QuorumMember } from "@triarch/host-plan";
 import { clusterName, objectRefs, type ClusterObject } from "@triarch/objects";
+import type { Logger } from "@triarch/telemetry";
 import { changeMember } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -12,14 +13,14 @@ const abandonedAfterMs = 45_000;
 
 export class ServerChores {
   readonly #host: InstalledHost;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   #announced = "";
   #standbyIds: readonly string[] = [];
   #silentLearner: { readonly id: string; readonly sinceMs: number } | undefined;
 
-  constructor(host: InstalledHost, say: (line: string) => void) {
+  constructor(host: InstalledHost, logger: Logger) {
     this.#host = host;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   async run({ members }: Quorum): Promise<void> {
@@ -50,8 +51,9 @@ export class ServerChores {
       this.#host.platform.clock.nowMs(),
     );
     for (const agent of await reservations.announce(identity)) {
-      this.#say(
-        `warning: the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
+      this.#logger.warn(
+        { node: agent },
+        `the certificate of node ${agent} is valid for a --tls-san of this server, so that node can pose as the API; it will not be renewed`,
       );
     }
     this.#announced = announcement;
@@ -77,6 +79,6 @@ export class ServerChores {
     await changeMember(this.#host.platform, topology, desired.endpoint.etcdUrl, { kind: "remove-member", id }, peerUrl);
     if (record.joiningSinceMs !== undefined)
       await new Reservations(registry, () => this.#host.platform.clock.nowMs()).release(record);
-    this.#say(`removed the learner at ${peerUrl}: it never finished joining`);
+    this.#logger.warn({ peerUrl }, `removed the learner at ${peerUrl}: it never finished joining`);
   }
 }

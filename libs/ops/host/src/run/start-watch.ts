@@ -4,6 +4,7 @@ import type { HostState } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { InstalledHost } from "./installed-host.ts";
@@ -15,16 +16,16 @@ const catchUpTimeoutMs = 10 * 60_000;
 export class StartWatch {
   readonly #host: InstalledHost;
   readonly #supervisor: Supervisor;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   readonly #startedAtMs: number;
   readonly #said = new Set<string>();
   #wasReady = false;
 
-  constructor(platform: Platform, host: InstalledHost, supervisor: Supervisor, say: (line: string) => void) {
+  constructor(platform: Platform, host: InstalledHost, supervisor: Supervisor, logger: Logger) {
     this.#startedAtMs = platform.clock.monotonicMs();
     this.#host = host;
     this.#supervisor = supervisor;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   /** @throws OperationError if the command must exit */
@@ -36,7 +37,7 @@ export class StartWatch {
     if (state.kind === "ready") return this.#announceReady();
     await this.#requireProgress(outcome);
     if (state.kind === "starting" && !this.#said.has(state.message) && this.#said.size < 10)
-      this.#say(`waiting: ${state.message}`);
+      this.#logger.info({ state: state.kind }, `waiting: ${state.message}`);
     this.#said.add(state.message);
   }
 
@@ -45,8 +46,8 @@ export class StartWatch {
     this.#wasReady = true;
     const address = spec.role === "server" ? ` at ${topology.urls.kubectl}; kubeconfig: ${paths.kubeconfig}` : "";
     const notice = spec.role === "server" ? await recoveryKeyNotice(this.#host.platform, paths) : undefined;
-    if (notice !== undefined) this.#say(notice);
-    this.#say(`${spec.role} ${spec.name} is ready${address}`);
+    if (notice !== undefined) this.#logger.warn({}, notice);
+    this.#logger.info({ role: spec.role, state: "ready" }, `${spec.role} ${spec.name} is ready${address}`);
   }
 
   /** A host that has joined waits for the others indefinitely, so that machines can start in any order. */

@@ -130,6 +130,12 @@ export function describeCaller(request: IncomingMessage): string {
   return `${JSON.stringify(commonName)} (serial ${serialNumber}) at ${request.socket.remoteAddress}`;
 }
 
+/** The same as fields of a log entry. */
+export function callerFields(request: IncomingMessage): object {
+  const caller = callerOf(request);
+  return { user: caller?.commonName, serialNumber: caller?.serialNumber, remoteAddress: request.socket.remoteAddress };
+}
+
 export function isAdministrator(request: IncomingMessage): boolean {
   return callerOf(request)?.organizations.includes("system:masters") === true;
 }

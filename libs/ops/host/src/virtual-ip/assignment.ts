@@ -5,6 +5,7 @@ import { announceAddress, AnnounceError } from "@triarch/announcer";
 import { runCommand, tryCommand } from "@triarch/machine";
 import { hostPort } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 import { hostRoute, type Link } from "./link.ts";
 
 const lifetimeMs = 8_000;
@@ -21,18 +22,18 @@ export class Assignment {
   readonly #platform: Platform;
   readonly #address: string;
   readonly #link: Link;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   #renewedAtMs = -Infinity;
   #announcements = 0;
   #announceAtMs = 0;
   #canAnnounce = true;
   #isDraining = false;
 
-  constructor(platform: Platform, address: string, link: Link, say: (line: string) => void) {
+  constructor(platform: Platform, address: string, link: Link, logger: Logger) {
     this.#platform = platform;
     this.#address = address;
     this.#link = link;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   /** This process was paused for so long that the kernel has removed the address. */
@@ -67,7 +68,10 @@ export class Assignment {
     } catch (error) {
       if (!(error instanceof AnnounceError) || error.failure.code !== "unsupported") throw error;
       this.#canAnnounce = false;
-      this.#say(`the virtual IP ${this.#address} is not announced (${error.failure.code}): ${error.message}`);
+      this.#logger.warn(
+        { address: this.#address, error },
+        `the virtual IP ${this.#address} is not announced (${error.failure.code}): ${error.message}`,
+      );
     }
   }
 

@@ -1,6 +1,7 @@
 // This server's part in the election for one virtual IP: it observes, calls `planVirtualIp` and executes.
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
 import { failureOf, type Failure } from "./failure.ts";
@@ -31,7 +32,7 @@ export class Candidate {
   readonly address: string;
   readonly #platform: Platform;
   readonly #host: CurrentHost;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   readonly #watches: Watches;
   readonly #running: Promise<void>;
   readonly #streams = new ReportStreams(() => this.response);
@@ -42,11 +43,11 @@ export class Candidate {
   #withdrawal: Withdrawal = "none";
   #standing: { readonly canHold: boolean; readonly sinceMs: number };
 
-  constructor(platform: Platform, address: string, host: CurrentHost, say: (line: string) => void) {
+  constructor(platform: Platform, address: string, host: CurrentHost, logger: Logger) {
     this.address = address;
     this.#platform = platform;
     this.#host = host;
-    this.#say = say;
+    this.#logger = logger;
     this.#watches = new Watches(platform, address, host, () => this.#due.resolve());
     this.#standing = { canHold: false, sinceMs: this.#nowMs() };
     this.#running = this.#run();
@@ -177,26 +178,33 @@ export class Candidate {
   async #claim(epoch: number): Promise<void> {
     const link = this.#findLink();
     const gone = this.#view().peers.flatMap(({ name, report }) => (report === "gone" ? [name] : []));
-    const assignment = new Assignment(this.#platform, this.address, link, this.#say);
+    const assignment = new Assignment(this.#platform, this.address, link, this.#logger);
     this.#role = { kind: "holding", epoch, assignment };
     this.#watches.epochSeen = epoch;
     await assignment.renew();
     assignment.announce();
     const silent = gone.length > 0 ? `; no response from ${gone.join(", ")}` : "";
-    this.#say(`holding the virtual IP ${this.address} on ${link.device}${silent}`);
+    this.#logger.info(
+      { address: this.address, device: link.device, silentMembers: gone },
+      `holding the virtual IP ${this.address} on ${link.device}${silent}`,
+    );
   }
 
   async #release(reason: string, next: Role = standingBy): Promise<void> {
     if (this.#role.kind === "holding") {
       await this.#role.assignment.remove();
-      this.#say(`released the virtual IP ${this.address}: ${reason}`);
+      this.#logger.info({ address: this.address, reason }, `released the virtual IP ${this.address}: ${reason}`);
     }
     this.#role = next;
   }
 
   async #fail(error: unknown, knownProblem: string | undefined): Promise<void> {
     const failure = failureOf(error);
-    if (failure.problem !== knownProblem) this.#say(`cannot hold the virtual IP: ${failure.problem}`);
+    if (failure.problem !== knownProblem)
+      this.#logger.error(
+        { address: this.address, reason: failure.problem },
+        `cannot hold the virtual IP: ${failure.problem}`,
+      );
     await this.#release("it could not be assigned or announced", { kind: "failed", failure, atMs: this.#nowMs() });
   }
 }

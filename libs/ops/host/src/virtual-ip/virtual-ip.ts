@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { serialQueue } from "@triarch/base";
 import { typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate } from "./candidate.ts";
 import type { CurrentHost } from "./watches.ts";
@@ -10,15 +11,15 @@ import type { CurrentHost } from "./watches.ts";
 export class VirtualIp {
   readonly #platform: Platform;
   readonly #host: CurrentHost;
-  readonly #say: (line: string) => void;
+  readonly #logger: Logger;
   readonly #inTurn = serialQueue();
   #candidate: Candidate | undefined;
   #isClosed = false;
 
-  constructor(platform: Platform, host: CurrentHost, say: (line: string) => void) {
+  constructor(platform: Platform, host: CurrentHost, logger: Logger) {
     this.#platform = platform;
     this.#host = host;
-    this.#say = say;
+    this.#logger = logger;
   }
 
   get response(): VirtualIpResponse {
@@ -42,7 +43,7 @@ export class VirtualIp {
       this.#candidate = undefined;
       if (address === undefined) return;
       const { Candidate } = await import("./candidate.ts");
-      this.#candidate = new Candidate(this.#platform, address, this.#host, this.#say);
+      this.#candidate = new Candidate(this.#platform, address, this.#host, this.#logger);
     });
   }
 

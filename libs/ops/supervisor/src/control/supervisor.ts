@@ -5,6 +5,7 @@ import { assert } from "@triarch/base";
 import { ensurePrivateDirectory } from "@triarch/pki";
 import { messageOf } from "@triarch/operation";
 import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
 import type { LastingProcess } from "../lasting/lasting-process.ts";
 import { SupervisedProcess, type ManagedProcess } from "../processes/child-process.ts";
 import { rotateLog } from "../processes/log-rotation.ts";
@@ -21,9 +22,8 @@ import { serveControlSocket } from "./control-socket.ts";
 
 const logCheckIntervalMs = 5_000;
 
-export interface SupervisorOptions {
+export type SupervisorOptions = LoggerOrSay & {
   readonly paths: SupervisorPaths;
-  readonly say: (line: string) => void;
   readonly logSizeBytesMax: () => number;
   /** Why a process must not start or restart now. */
   readonly obstacle?: (spec: ProcessSpec) => string | undefined;
@@ -37,7 +37,7 @@ export interface SupervisorOptions {
   readonly requests?: Readonly<Record<string, (body: unknown) => Promise<unknown>>>;
   /** Further gauges for /metrics. */
   readonly gauges?: readonly SupervisorGauge[];
-}
+};
 
 export interface SupervisorGauge {
   readonly name: string;
@@ -51,6 +51,7 @@ export class Supervisor {
   readonly #platform: Platform;
   readonly processes = new Map<string, ManagedProcess>();
   readonly options: SupervisorOptions;
+  readonly #logger: Logger;
   readonly #stopping = new AbortController();
   readonly #stopped = Promise.withResolvers<void>();
   #socket: Server | undefined;
@@ -58,6 +59,7 @@ export class Supervisor {
   constructor(options: SupervisorOptions, { platform = systemPlatform }: OnPlatform = {}) {
     this.#platform = platform;
     this.options = options;
+    this.#logger = loggerOf(options);
     options.lasting?.process.onChange(() => this.#writeState());
   }
 
@@ -100,12 +102,12 @@ export class Supervisor {
       return void lasting.run(spec);
     }
     assert(!this.processes.has(spec.name), `process ${spec.name} is added once`);
-    const { paths, say, obstacle, candidateExited, aroundMasterStop } = this.options;
+    const { paths, obstacle, candidateExited, aroundMasterStop } = this.options;
     const child = new SupervisedProcess(
       spec,
       paths,
       {
-        say,
+        logger: this.#logger,
         changed: () => this.#writeState(),
         obstacle: () => obstacle?.(spec),
         aroundStop: (stop) => (spec.group === "master" ? aroundMasterStop?.(stop) : undefined),
@@ -129,7 +131,7 @@ export class Supervisor {
   async stop(reason: string): Promise<void> {
     if (this.signal.aborted) return this.stopped;
     this.#stopping.abort();
-    this.options.say(`stopping: ${reason}`);
+    this.#logger.info({ reason }, `stopping: ${reason}`);
     const { lasting } = this.options;
     for (const group of stopOrder) {
       const children = [...this.processes.values()].filter((child) => child.spec.group === group);
@@ -142,7 +144,7 @@ export class Supervisor {
 
   /** Runs until the shutdown. A failure that repeats is logged once. */
   async #rotateLogs(): Promise<void> {
-    const { paths, say, logSizeBytesMax } = this.options;
+    const { paths, logSizeBytesMax } = this.options;
     let lastFailure: string | undefined;
     while (
       await this.#platform.timers
@@ -154,7 +156,8 @@ export class Supervisor {
         rotateLog(paths.log(name), logSizeBytesMax(), { platform: this.#platform }),
       );
       const failure = await Promise.all(rotating).then(() => undefined, messageOf);
-      if (failure !== undefined && failure !== lastFailure) say(`cannot rotate logs; retrying: ${failure}`);
+      if (failure !== undefined && failure !== lastFailure)
+        this.#logger.warn({ error: failure }, `cannot rotate logs; retrying: ${failure}`);
       lastFailure = failure;
     }
   }
@@ -176,7 +179,7 @@ export class Supervisor {
       this.#platform.files.renameSync(`${file}.new`, file);
     } catch (error) {
       // The supervisor must survive a full disk: it restarts the master when space returns.
-      this.options.say(`cannot write ${file}: ${messageOf(error)}`);
+      this.#logger.error({ file, error }, `cannot write ${file}: ${messageOf(error)}`);
     }
   }
 }

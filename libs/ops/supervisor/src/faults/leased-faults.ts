@@ -1,6 +1,7 @@
 // The receiving end of remote faults. Each fault is a lease: unless the drill renews it, it is healed.
 import { randomUUID } from "node:crypto";
 import type { Timer, Timers } from "@triarch/base";
+import { loggerOf, type Logger, type Say } from "@triarch/telemetry";
 import { HttpFailure } from "../control/http-json.ts";
 import type { ActiveFault, FaultRequest } from "./fault.ts";
 
@@ -14,19 +15,21 @@ export type FaultCall =
   | ({ readonly action: "inject" } & FaultRequest)
   | { readonly action: "renew" | "heal"; readonly id: string };
 
-export interface LeasedFaultsOptions {
+/** `log` is the released form of `logger`. */
+export type LeasedFaultsOptions = ({ readonly logger: Logger } | { readonly log: Say }) & {
   readonly describe: () => Promise<unknown>;
   readonly inject: (request: FaultRequest) => Promise<ActiveFault>;
-  readonly log: (line: string) => void;
   readonly timers: Pick<Timers, "after">;
-}
+};
 
 export class LeasedFaults {
   readonly #options: LeasedFaultsOptions;
+  readonly #logger: Logger;
   readonly #active = new Map<string, { readonly fault: ActiveFault; readonly expiry: Timer }>();
 
   constructor(options: LeasedFaultsOptions) {
     this.#options = options;
+    this.#logger = "logger" in options ? options.logger : loggerOf({ say: options.log });
   }
 
   /** The caller has authorized the request. */
@@ -54,7 +57,10 @@ export class LeasedFaults {
     if (!isValid(request))
       throw new HttpFailure(400, "malformed fault", "use the same version of triarch on both hosts");
     if (this.#active.size >= activeFaultsMax) throw new HttpFailure(429, "too many faults are active on this host");
-    this.#options.log(`drill: injecting ${request.fault.kind} into ${request.process}`);
+    this.#logger.warn(
+      { fault: request.fault.kind, process: request.process },
+      `drill: injecting ${request.fault.kind} into ${request.process}`,
+    );
     const fault = await this.#options.inject(request);
     const id = randomUUID();
     // The drill cannot reach a host without a link, so such a fault has its own end.
@@ -75,10 +81,12 @@ export class LeasedFaults {
   }
 
   async #abandon(id: string): Promise<void> {
-    const outcome = await this.#take(id)
+    await this.#take(id)
       .heal()
-      .then(() => "healed an abandoned fault", String);
-    this.#options.log(`drill: ${outcome}`);
+      .then(
+        () => this.#logger.warn({ id }, "drill: healed an abandoned fault"),
+        (error: unknown) => this.#logger.error({ id, error }, `drill: ${String(error)}`),
+      );
   }
 }
 

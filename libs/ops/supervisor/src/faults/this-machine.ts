@@ -2,6 +2,7 @@
 import { systemTimers } from "@triarch/base";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { OperationError } from "@triarch/operation";
+import { loggerOf, type Logger, type Say } from "@triarch/telemetry";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import type { SupervisorPaths } from "../processes/process-spec.ts";
 import { faketimeLibrary } from "./clock-skew.ts";
@@ -34,11 +35,11 @@ export async function machineState(paths: SupervisorPaths): Promise<MachineState
   };
 }
 
-export function remoteFaultHandler(paths: SupervisorPaths, log: (line: string) => void): LeasedFaults {
+export function remoteFaultHandler(paths: SupervisorPaths, logger: Logger | Say): LeasedFaults {
   return new LeasedFaults({
     describe: () => machineState(paths),
     inject: (request) => injectFault(paths.root, request),
-    log,
+    logger: typeof logger === "function" ? loggerOf({ say: logger }) : logger,
     timers: systemTimers,
   });
 }

@@ -3,6 +3,7 @@
 import { hash } from "node:crypto";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry";
 import { launch } from "../processes/launch.ts";
 import type { ProcessSpec, SupervisorPaths } from "../processes/process-spec.ts";
 import { runningProcess, type RunningProcess } from "../processes/running-process.ts";
@@ -15,7 +16,7 @@ export interface LastingOptions {
   readonly paths: SupervisorPaths;
   /** Without one, the process is a child. */
   readonly unit: UnitSpec | undefined;
-  readonly say: (line: string) => void;
+  readonly logger: Logger;
 }
 
 export interface LastingRun extends RunningProcess {
@@ -89,7 +90,7 @@ export class LastingLauncher {
   }
 
   async #ensureUnit(spec: ProcessSpec, fingerprint: string, wanted: UnitSpec): Promise<LastingRun | undefined> {
-    const { name, paths, say } = this.#options;
+    const { name, paths, logger } = this.#options;
     const unit = new TransientUnit(this.#platform, wanted.name);
     const record = { name, fingerprint, unit: wanted.name };
     const { exists } = await unit.observe();
@@ -98,8 +99,9 @@ export class LastingLauncher {
       if (!exists) await unit.create(wanted.properties);
     } catch (error) {
       if ((await unit.observe()).exists) throw error;
-      say(
-        `warning: cannot create ${wanted.name}, so ${name} runs as a child and ends with this service: ${messageOf(error)}`,
+      logger.warn(
+        { process: name, unit: wanted.name, error },
+        `cannot create ${wanted.name}, so ${name} runs as a child and ends with this service: ${messageOf(error)}`,
       );
       this.#unit = undefined;
       return this.#ensureChild(spec, fingerprint);
@@ -110,7 +112,8 @@ export class LastingLauncher {
   }
 
   async #replace(run: RunningProcess | undefined): Promise<void> {
-    if (run !== undefined) this.#options.say(`replacing ${run.name}, whose version or flags have changed`);
+    if (run !== undefined)
+      this.#options.logger.info({ process: run.name }, `replacing ${run.name}, whose version or flags have changed`);
     await killRun(this.#platform, run);
   }
 
@@ -122,7 +125,10 @@ export class LastingLauncher {
       this.#isRecorded = true;
     } catch (error) {
       this.#isRecorded = false;
-      this.#options.say(`cannot record ${record.name} for the next supervisor: ${messageOf(error)}`);
+      this.#options.logger.error(
+        { process: record.name, error },
+        `cannot record ${record.name} for the next supervisor: ${messageOf(error)}`,
+      );
     }
   }
 }

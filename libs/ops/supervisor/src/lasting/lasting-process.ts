@@ -2,7 +2,7 @@
 import { assertDefined, backoffDelayMs, serialQueue } from "@triarch/base";
 import { messageOf } from "@triarch/operation";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import { livenessSocketVariable } from "@triarch/telemetry";
+import { livenessSocketVariable, type Logger } from "@triarch/telemetry";
 import type { ManagedProcess } from "../processes/child-process.ts";
 import { HangDetector } from "../processes/hang-detector.ts";
 import { probeLiveness } from "../processes/liveness-probe.ts";
@@ -20,7 +20,7 @@ export class LastingProcess implements ManagedProcess {
   readonly logFile: string;
   readonly socketPath: string;
   readonly #platform: Platform;
-  readonly #say: LastingOptions["say"];
+  readonly #logger: Logger;
   readonly #launcher: LastingLauncher;
   readonly #detector = new HangDetector();
   readonly #queue = serialQueue();
@@ -37,7 +37,7 @@ export class LastingProcess implements ManagedProcess {
   /** No other supervisor of the data directory may be running. */
   constructor(platform: Platform, options: LastingOptions) {
     this.#platform = platform;
-    this.#say = options.say;
+    this.#logger = options.logger;
     this.#launcher = new LastingLauncher(platform, options);
     this.name = options.name;
     this.logFile = options.paths.log(options.name);
@@ -124,7 +124,8 @@ export class LastingProcess implements ManagedProcess {
         if (run === undefined) this.#ensureLater();
         else this.#watch(run);
       } catch (error) {
-        if (this.#lastExit !== messageOf(error)) this.#say(`cannot start ${this.name}; retrying: ${messageOf(error)}`);
+        if (this.#lastExit !== messageOf(error))
+          this.#logger.error({ process: this.name, error }, `cannot start ${this.name}; retrying: ${messageOf(error)}`);
         this.#lastExit = messageOf(error);
         this.#earlyExits += 1;
         this.#ensureLater();
@@ -165,7 +166,10 @@ export class LastingProcess implements ManagedProcess {
     if (this.isHeld) return;
     this.#restarts += 1;
     this.#earlyExits = ageMs > stableMs ? 0 : this.#earlyExits + 1;
-    this.#say(`${this.name} exited (${how}); restarting; log: ${this.logFile}`);
+    this.#logger.error(
+      { process: this.name, exit: how, logFile: this.logFile },
+      `${this.name} exited (${how}); restarting; log: ${this.logFile}`,
+    );
     this.#ensureLater();
   }
 
@@ -177,7 +181,9 @@ export class LastingProcess implements ManagedProcess {
 
   /** A failure must not keep the supervisor from handling its other processes. */
   async #inTurn(verb: string, task: () => Promise<void>): Promise<void> {
-    await this.#queue(task).catch((error: unknown) => this.#say(`cannot ${verb} ${this.name}: ${messageOf(error)}`));
+    await this.#queue(task).catch((error: unknown) =>
+      this.#logger.error({ process: this.name, error }, `cannot ${verb} ${this.name}: ${messageOf(error)}`),
+    );
     this.#changed?.();
   }
 }

@@ -1,7 +1,7 @@
 // Runs one supervised process, writes its output to its log, and restarts it with back-off when it exits or hangs.
 import { backoffDelayMs } from "@triarch/base";
 import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
-import { livenessSocketVariable } from "@triarch/telemetry";
+import { livenessSocketVariable, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
 import { HangDetector } from "./hang-detector.ts";
 import { launch, type Run } from "./launch.ts";
 import { probeLiveness } from "./liveness-probe.ts";
@@ -20,8 +20,7 @@ const stableMs = 20_000;
 /** A process that has not exited this long after SIGTERM is killed. */
 export const stopTimeoutMs = 15_000;
 
-export interface ProcessHooks {
-  say(line: string): void;
+export type ProcessHooks = LoggerOrSay & {
   changed(): void;
   /** Why it must not start now. The start is tried again later, as after an exit. */
   obstacle?(): string | undefined;
@@ -29,7 +28,7 @@ export interface ProcessHooks {
   candidateExited?(lease: LeaseCandidate): void;
   /** Calls `stop`, which ends a run gracefully. */
   aroundStop?(stop: () => Promise<void>): Promise<void> | undefined;
-}
+};
 
 /** What a supervisor needs of each of its processes. */
 export type ManagedProcess = Pick<SupervisedProcess, keyof SupervisedProcess>;
@@ -39,6 +38,7 @@ export class SupervisedProcess {
   readonly spec: ProcessSpec;
   readonly logFile: string;
   readonly #hooks: ProcessHooks;
+  readonly #logger: Logger;
   readonly #socketPath: string;
   readonly #detector = new HangDetector();
   #child: Run | undefined;
@@ -61,6 +61,7 @@ export class SupervisedProcess {
     this.logFile = paths.log(spec.name);
     this.#socketPath = socketPath(platform, paths, spec.name);
     this.#hooks = hooks;
+    this.#logger = loggerOf(hooks);
   }
 
   /** It is not restarted when it exits. */
@@ -158,7 +159,10 @@ export class SupervisedProcess {
 
   async #stopRun(child: Run): Promise<void> {
     const timer = this.#platform.timers.after(stopTimeoutMs, () => {
-      this.#hooks.say(`${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`);
+      this.#logger.warn(
+        { process: this.spec.name, stopTimeoutMs },
+        `${this.spec.name} did not exit within ${stopTimeoutMs / 1000} s; killing it`,
+      );
       child.kill();
     });
     child.requestStop();
@@ -178,7 +182,10 @@ export class SupervisedProcess {
     }
     this.#restarts += 1;
     const waitMs = this.#backOff(how, startedAt);
-    this.#hooks.say(`${this.spec.name} exited (${how}); restarting in ${waitMs / 1000} s; log: ${this.logFile}`);
+    this.#logger.error(
+      { process: this.spec.name, exit: how, waitMs, logFile: this.logFile },
+      `${this.spec.name} exited (${how}); restarting in ${waitMs / 1000} s; log: ${this.logFile}`,
+    );
   }
 
   /** @returns the delay */
