@@ -59,7 +59,11 @@ function report(): void {
   const files = (JSON.parse(readFileSync(probesFile, "utf8")) as ProbedFile[]).map(({ file, firstNumber, lines }) => {
     const all = new Set(lines);
     const reached = new Set(lines.filter((_, index) => hits[firstNumber + index] === 1));
-    return { file, count: all.size, missed: [...all.difference(reached)].sort((left, right) => left - right) };
+    return {
+      file,
+      count: all.size,
+      missed: [...all].filter((line) => !reached.has(line)).sort((left, right) => left - right),
+    };
   });
   const packages = Map.groupBy(files, ({ file }) => file.slice(0, file.indexOf("/src/"))).set("all", files);
   const rows = [...packages].map(([name, own]) => {
