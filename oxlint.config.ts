@@ -54,7 +54,7 @@ const folderOrders = {
   "libs/ops/console": ["server", "topics", "actions", "cluster"],
   "libs/ops/supervisor": ["faults", "control", "lasting", "processes"],
   "libs/ops/access": ["store", "admin", "api"],
-  "libs/ops/host-files": ["processes", "credentials", "topology", "specs", "settings"],
+  "libs/ops/host-files": ["compat", "processes", "credentials", "topology", "specs", "settings"],
   "libs/ops/host": ["compat", "run", "virtual-ip", "reconcile", "keys", "peers", "join", "machine"],
   "apps/kubelet": [
     "server",
@@ -75,6 +75,7 @@ const folderOrders = {
 
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */
 const apiServerFolders = [
+  "compat",
   "kube-flags",
   "server",
   "configuration",
@@ -199,6 +200,17 @@ const overrides: OxlintOverride[] = [
     rules: { "effects/through-platform": "error" },
   },
   {
+    // A thread's entry point needs no exception, because `runIfThread` passes it the platform.
+    files: simulatedFolders.map((folder) => `${folder}/src/**/*.ts`),
+    excludeFiles: [...unsimulatedFiles, "apps/*/src/main.ts", "**/src/compat/*"],
+    rules: { "effects/no-system-platform": "error" },
+  },
+  {
+    files: ["{libs,apps}/**/src/**/*.ts"],
+    excludeFiles: ["**/src/compat/*"],
+    rules: { "effects/no-default-platform": "error" },
+  },
+  {
     // The cluster controllers have their effects through ports, which `system/` implements.
     files: ["libs/ops/cluster-controllers/src/**/*.ts"],
     excludeFiles: ["libs/ops/cluster-controllers/src/system/*.ts"],
@@ -217,14 +229,14 @@ const overrides: OxlintOverride[] = [
   },
   {
     files: ["libs/store/etcd-server/src/**/*.ts"],
-    excludeFiles: ["libs/store/etcd-server/src/{index.ts,compat/*.ts}"],
+    excludeFiles: ["libs/store/etcd-server/src/{index.ts,internal.ts,compat/*.ts}"],
     rules: {
       "no-restricted-imports": [
         "error",
         {
           patterns: [
             {
-              group: ["@triarch/archive", "@triarch/backup", "**/compat/*"],
+              group: ["@triarch/archive", "@triarch/archive/*", "@triarch/backup", "@triarch/backup/*", "**/compat/*"],
               message: "the store does not depend on operations: use an extension (ADR 16)",
             },
           ],

@@ -6,7 +6,7 @@ import t from "tap";
 import { assertDefined } from "@triarch/base";
 import { salvageMember } from "@triarch/etcd-server";
 import { runCommand } from "@triarch/machine";
-import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
+import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";

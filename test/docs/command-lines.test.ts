@@ -3,7 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import t from "tap";
-import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
+import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
 import { shellBlocks } from "./shell-blocks.ts";
 
 const top = join(import.meta.dirname, "..", "..");

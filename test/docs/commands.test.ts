@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { Option } from "commander";
 import t from "tap";
-import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
+import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
 import { commandReference, referenceFile } from "../../tools/reference/commands.ts";
 
 t.test("docs/reference/commands.md is current", async (t) => {

@@ -14,6 +14,7 @@ interface Binding {
 
 /** The formatter guarantees this layout. Any other import is left alone, and only loads more. */
 const namedImport = /^(import|export) \{([\w\s,$]*)\} from "(@triarch\/[^"]+|\.[^"]*\/index\.ts)";$/gm;
+const packageEntry = /\/(index|internal)\.ts$/;
 
 /** @param consulted receives the files whose exports were read, which the bundle depends on without containing them */
 export function directImports(top: string, consulted = new Set<string>()): Plugin {
@@ -40,7 +41,7 @@ export function directImports(top: string, consulted = new Set<string>()): Plugi
   });
 
   const definitionOf = (binding: Binding): Binding => {
-    const next = binding.file.endsWith("/index.ts") ? exportsOf(binding.file).get(binding.name) : undefined;
+    const next = packageEntry.test(binding.file) ? exportsOf(binding.file).get(binding.name) : undefined;
     return next === undefined || next.file === binding.file ? binding : definitionOf(next);
   };
 

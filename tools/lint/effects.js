@@ -66,4 +66,46 @@ const throughPlatform = {
   },
 };
 
-export default { meta: { name: "effects" }, rules: { "through-platform": throughPlatform } };
+const adapterNames = /^(OnPlatform|(with|classWith)[A-Z]\w+)$/;
+
+/** Visits each name that is imported from the platform's package. */
+function platformImports(visit) {
+  return {
+    ImportDeclaration({ source, specifiers }) {
+      if (source.value !== "@triarch/platform") return;
+      for (const specifier of specifiers) visit(specifier, specifier.imported?.name ?? "*");
+    },
+  };
+}
+
+const noSystemPlatform = {
+  meta: { type: "problem", schema: [], docs: { description: "only an entry point chooses the platform" } },
+  create: (context) =>
+    platformImports((node, name) => {
+      if (name !== "systemPlatform" && name !== "*") return;
+      context.report({ node, message: "systemPlatform escapes the simulation: take the platform as an argument" });
+    }),
+};
+
+const noDefaultPlatform = {
+  meta: { type: "problem", schema: [], docs: { description: "a forgotten platform is a compile error" } },
+  create(context) {
+    const report = (node) => context.report({ node, message: "the platform may be optional only in src/compat/" });
+    const checkFallback = ({ right }) => right.name === "systemPlatform" && report(right);
+    return {
+      ...platformImports((node, name) => adapterNames.test(name) && report(node)),
+      AssignmentExpression: checkFallback,
+      AssignmentPattern: checkFallback,
+      LogicalExpression: checkFallback,
+    };
+  },
+};
+
+export default {
+  meta: { name: "effects" },
+  rules: {
+    "through-platform": throughPlatform,
+    "no-system-platform": noSystemPlatform,
+    "no-default-platform": noDefaultPlatform,
+  },
+};

@@ -2,6 +2,7 @@
 // A package's layer is the `layer:*` tag in its package.json; a package may import its own layer or a lower one,
 // never a path inside another package, and only packages that its package.json names.
 // Its `area:*` tag orders it a second time, so that the store, for example, imports nothing from operations.
+// Product code imports a package's `/internal` entry if it has one, where the platform has no default (ADR 22).
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { workspacePackages } from "./packages.js";
@@ -61,6 +62,7 @@ const downwardImports = {
     const inSources = relative(folder, context.filename).startsWith(`src${sep}`);
 
     const inCompat = relative(folder, context.filename).startsWith(join("src", "compat", sep));
+    const isProduct = inSources && !inCompat && areaOf(manifest) !== "area:testing";
 
     function checkArea(node, target) {
       const [area, targetArea] = [areaOf(manifest), areaOf(target)];
@@ -71,6 +73,26 @@ const downwardImports = {
       }
     }
 
+    function checkEntry(node, name, subpath) {
+      const hasInternal = packagesByName.get(name)?.exports?.["./internal"] !== undefined;
+      if (subpath === undefined) {
+        if (hasInternal && isProduct)
+          context.report({ node, message: `use "${name}/internal", which requires the platform` });
+      } else if (subpath !== "/internal" || !hasInternal) {
+        context.report({ node, message: `deep import "${name}${subpath}"; use "${name}"` });
+      }
+    }
+
+    /** A relative import must not reach the package's own released signatures either. */
+    function checkOwnAdapters(node, target) {
+      const entry = join(folder, manifest.exports?.["."] ?? "");
+      const isReleased =
+        target === join(folder, "src/compat/platform.ts") || (target === entry && "./internal" in manifest.exports);
+      if (isReleased && isProduct && context.filename !== entry) {
+        context.report({ node, message: "import the module that defines the name, which requires the platform" });
+      }
+    }
+
     function check(node, specifier) {
       if (typeof specifier !== "string") return;
       if (specifier.startsWith(".")) {
@@ -78,11 +100,12 @@ const downwardImports = {
         if (!target.startsWith(folder + sep)) {
           context.report({ node, message: `"${specifier}" leaves the package; import it by its package name` });
         }
+        checkOwnAdapters(node, target);
         return;
       }
       const name = /^(@triarch\/[^/]+)(\/.*)?$/.exec(specifier);
       if (name === null) return;
-      if (name[2] !== undefined) context.report({ node, message: `deep import "${specifier}"; use "${name[1]}"` });
+      checkEntry(node, name[1], name[2]);
       if (name[1] === manifest.name) return;
       if (manifest.dependencies?.[name[1]] === undefined && manifest.devDependencies?.[name[1]] === undefined) {
         context.report({ node, message: `${manifest.name} imports ${name[1]} but its package.json does not name it` });

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { Help, type Argument, type Command, type Option } from "commander";
 import { settingNames, settingTable } from "@triarch/host-plan";
-import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
+import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
 import { table } from "./markdown.ts";
 
 export const referenceFile = new URL("../../docs/reference/commands.md", import.meta.url);

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { isList, settingNames, settingTable, type Setting } from "@triarch/host-plan";
 import { table } from "./markdown.ts";
 import { masterKeys } from "./master-keys.ts";
-import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
+import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
 import { flagSyntax } from "../../apps/triarch/src/cli/setting-flags.ts";
 
 export const referenceFile = new URL("../../docs/reference/configuration.md", import.meta.url);

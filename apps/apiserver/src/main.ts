@@ -1,32 +1,22 @@
 // The API server's entry point. Exit codes: 0 after a requested stop, 1 after a failure, 2 for invalid usage.
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
-import { parseDurationMs } from "@triarch/etcd-server";
+import { parseDurationMs } from "@triarch/etcd-server/internal";
 import {
   type MasterOptions,
   readConfig,
-  type RunningMaster,
   standaloneMaster,
   type StandaloneOptions,
-  startMaster,
   UsageError,
   writeStandaloneKubeconfig,
-} from "@triarch/kube-apiserver";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry";
+} from "@triarch/kube-apiserver/internal";
+import { systemPlatform, type Platform } from "@triarch/platform";
+import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry/internal";
+import { startApiServer } from "./start.ts";
 
-export { adminToken, standaloneFiles, standaloneMaster, validateSettingFile } from "@triarch/kube-apiserver";
-export type { ListenAddress, MasterOptions, RunningMaster, StandaloneOptions } from "@triarch/kube-apiserver";
-
-/** @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum */
-export function startApiServer(
-  options: MasterOptions,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<RunningMaster> {
-  const storeThread = import.meta.url.endsWith(".ts") ? "./store-thread.ts" : "./store-thread.js";
-  return startMaster(platform, options, new URL(storeThread, import.meta.url), signal);
-}
+export { standaloneMaster, startApiServer } from "./compat/platform.ts";
+export { adminToken, standaloneFiles, validateSettingFile } from "@triarch/kube-apiserver/internal";
+export type { ListenAddress, MasterOptions, RunningMaster, StandaloneOptions } from "@triarch/kube-apiserver/internal";
 
 interface Flags {
   readonly config?: string;
@@ -105,8 +95,8 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
   const flags = parseFlags(argv);
   // Hides the token from `ps`.
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
-  const master = await startApiServer(await optionsOf(platform, flags), stop.signal, { platform });
-  serveLiveness({ otherThreads: () => master.pingStore() }, { platform });
+  const master = await startApiServer(await optionsOf(platform, flags), { signal: stop.signal, platform });
+  serveLiveness({ otherThreads: () => master.pingStore(), platform });
   if (flags.standalone === true) {
     // Only now, so that a start that fails leaves the kubeconfig of a running server intact.
     const port = master.addresses[0]?.port ?? flags.port;

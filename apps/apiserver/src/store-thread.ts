@@ -1,6 +1,6 @@
 // The entry point of the store thread: a member of the store, with the backup controller beside it (ADR 16).
-import { backupExtension } from "@triarch/archive";
-import { runStoreThread } from "@triarch/kube-apiserver";
+import { backupExtension } from "@triarch/archive/internal";
+import { runStoreThread } from "@triarch/kube-apiserver/internal";
 import { runIfThread, type Platform } from "@triarch/platform";
 
 export function main(platform: Platform): Promise<void> {

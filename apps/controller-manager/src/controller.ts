@@ -1,11 +1,11 @@
 // What all controllers share: their context, and a workqueue with workers.
 import type { ObjectReference } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Rng, type Timers } from "@triarch/base";
-import type { EventRecorder, KubeClient, KubeObject } from "@triarch/client";
-import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@triarch/informer";
+import type { EventRecorder, KubeClient, KubeObject } from "@triarch/client/internal";
+import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
 import type { EvictionLimits, Now } from "@triarch/reconcile";
-import { Counter, type Logger, type Registry } from "@triarch/telemetry";
+import { Counter, type Logger, type Registry } from "@triarch/telemetry/internal";
 import type { CredentialFlags } from "./credentials/options.ts";
 import type { NetworkFlags } from "./network-flags.ts";
 import { hasCode, isNamespaceTerminating } from "./toolkit/errors.ts";
@@ -67,10 +67,11 @@ export function queueController(
     readonly reconcile: (key: string, signal: AbortSignal) => Promise<number | void>;
   },
 ): Controller & { readonly queue: WorkQueue } {
-  const queue = createWorkQueue(
-    { ...context, metrics: workQueueMetrics(context.registry, name) },
-    { platform: context.platform },
-  );
+  const queue = createWorkQueue({
+    ...context,
+    metrics: workQueueMetrics(context.registry, name),
+    platform: context.platform,
+  });
   const logger = context.logger.child({ controller: name });
   const counter = reconcileCounter(context.registry);
   return {

@@ -1,7 +1,7 @@
 // The garbage collector's writes. Each is conditional on the resourceVersion that the decision was based on, so a
 // concurrent change makes it fail and the object is reconciled again.
 import type { OwnerReference } from "@triarch/apimachinery";
-import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client";
+import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client/internal";
 
 export class GarbageActions {
   readonly #client: KubeClient;

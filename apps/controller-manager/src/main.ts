@@ -1,6 +1,6 @@
 // kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { BalancedKubeClient, TokenSource } from "@triarch/client";
+import type { BalancedKubeClient, TokenSource } from "@triarch/client/internal";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
@@ -12,7 +12,7 @@ import {
   type Component,
   type ComponentFlags,
   type LeaderElectionFlags,
-} from "@triarch/component";
+} from "@triarch/component/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import type { EvictionLimits } from "@triarch/reconcile";
 import type { ControllerOptions } from "./controller.ts";

@@ -1,7 +1,7 @@
 // Indexed lookups between Services and the pods that they select.
 import type { EndpointSlice, Pod, Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { serviceNameLabel, stableJson } from "@triarch/reconcile";
 import type { ControllerContext } from "./controller.ts";
 

@@ -1,6 +1,7 @@
 // The addresses that kube-proxy adds to interfaces. They carry our protocol number as their metric, which identifies them.
 import { queryIp, routeProtocol } from "@triarch/cni";
-import { runCommand, tryCommand } from "@triarch/machine";
+import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 
 export interface OwnAddress {
@@ -18,12 +19,12 @@ export async function holdAddresses(
     const options = familyOf(ip) === "IPv6" ? "nodad" : device === "lo" ? "scope host" : "";
     return `address replace ${hostCidr(ip)} dev ${device} metric ${routeProtocol} noprefixroute ${options} valid_lft ${lifetimeSeconds} preferred_lft 0\n`;
   });
-  await runCommand("ip", ["-force", "-batch", "-"], { input: commands.join("") });
+  await runCommand("ip", ["-force", "-batch", "-"], { input: commands.join(""), platform: systemPlatform });
 }
 
 /** An address that has already expired is not an error. */
 export async function releaseAddress({ ip, device }: OwnAddress): Promise<void> {
-  await tryCommand("ip", ["address", "del", hostCidr(ip), "dev", device]);
+  await tryCommand("ip", ["address", "del", hostCidr(ip), "dev", device], { platform: systemPlatform });
 }
 
 /** The addresses that this or an earlier process added. */

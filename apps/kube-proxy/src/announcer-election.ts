@@ -2,7 +2,7 @@
 // announces the address if all nodes ranked above it are down. The API servers take no part in a failover.
 import { hash } from "node:crypto";
 import type { Node, Service } from "@triarch/apimachinery";
-import { objectKey } from "@triarch/informer";
+import { objectKey } from "@triarch/informer/internal";
 import { hostCidr, networkCidr } from "@triarch/service-rules";
 import { internalIps, isReady, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import { isPlainIp } from "./flags.ts";

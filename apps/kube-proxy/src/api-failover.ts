@@ -3,7 +3,7 @@
 // own API client: an unhealthy master gets no new connections, and the connections to a lost one are reset. That
 // includes a watch, which sends nothing, and would leave an operator blind to the very failure that it must handle.
 import type { EndpointSlice } from "@triarch/apimachinery";
-import type { BalancedKubeClient, MasterEvent } from "@triarch/client";
+import type { BalancedKubeClient, MasterEvent } from "@triarch/client/internal";
 
 export interface MasterAddress {
   readonly ip: string;

@@ -17,7 +17,7 @@ import {
   type ResolverOptions,
   type ZoneSource,
 } from "@triarch/dns";
-import { namespaceIndex, objectKey } from "@triarch/informer";
+import { namespaceIndex, objectKey } from "@triarch/informer/internal";
 import type { Section } from "@triarch/iptables";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import { holdAddresses } from "./addresses.ts";

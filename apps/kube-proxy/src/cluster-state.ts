@@ -1,8 +1,9 @@
 // The Services, their ranges, EndpointSlices and Nodes that every part of kube-proxy reads.
 import { hostAddresses, type EndpointSlice, type Node, type Service, type ServiceCIDR } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import type { Component } from "@triarch/component";
-import { createInformer, type Informer, type Lister } from "@triarch/informer";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import type { Component } from "@triarch/component/internal";
+import { createInformer, type Informer, type Lister } from "@triarch/informer/internal";
+import { systemPlatform } from "@triarch/platform";
 import { containsAddress, networkCidr } from "@triarch/service-rules";
 import { isPlainIp } from "./flags.ts";
 import type { Problem } from "./problem-reporter.ts";
@@ -38,10 +39,16 @@ export const sliceIndexes = {
 export function clusterInformers(client: KubeClient, { clock, rng, logger }: Component): ClusterInformers {
   const common = { client, clock, rng, logger };
   return {
-    services: createInformer<Service>({ ...common, ref: resourceRefs.services, indexers: serviceIndexes }),
-    slices: createInformer<EndpointSlice>({ ...common, ref: resourceRefs.endpointSlices, indexers: sliceIndexes }),
-    nodes: createInformer<Node>({ ...common, ref: resourceRefs.nodes }),
-    ranges: createInformer<ServiceCIDR>({ ...common, ref: resourceRefs.serviceCidrs }),
+    services: createInformer<Service>(
+      { ...common, ref: resourceRefs.services, indexers: serviceIndexes },
+      { platform: systemPlatform },
+    ),
+    slices: createInformer<EndpointSlice>(
+      { ...common, ref: resourceRefs.endpointSlices, indexers: sliceIndexes },
+      { platform: systemPlatform },
+    ),
+    nodes: createInformer<Node>({ ...common, ref: resourceRefs.nodes }, { platform: systemPlatform }),
+    ranges: createInformer<ServiceCIDR>({ ...common, ref: resourceRefs.serviceCidrs }, { platform: systemPlatform }),
   };
 }
 

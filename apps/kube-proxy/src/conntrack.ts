@@ -1,13 +1,14 @@
 // Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost master or node.
 import { listLinks } from "@triarch/cni";
-import { CommandError, runCommand, tryCommand } from "@triarch/machine";
+import { CommandError, runCommand, tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { familyOf, staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/service-rules";
 
 /** Must run after the rules are written, or the next packet would recreate the entry. */
 export async function clearStaleFlows(family: IpFamily, frontends: readonly UdpFrontend[]): Promise<void> {
   if (frontends.length === 0) return;
   const udp = ["-f", family.toLowerCase(), "-p", "udp"];
-  const flows = parseFlows(await runCommand("conntrack", ["-L", ...udp]));
+  const flows = parseFlows(await runCommand("conntrack", ["-L", ...udp], { platform: systemPlatform }));
   const localIps = new Set((await listLinks()).flatMap((link) => link.addresses.map(({ ip }) => ip)));
   const filters = staleUdpFlows(flows, frontends, localIps).map(
     ({ destination, replySource }) =>
@@ -59,7 +60,7 @@ async function takeConnections(filter: readonly string[]): Promise<Connection[]>
 
 /** @returns the entries, one on each line */
 async function deleteEntries(filter: readonly string[]): Promise<string> {
-  const result = await tryCommand("conntrack", ["-D", ...filter]);
+  const result = await tryCommand("conntrack", ["-D", ...filter], { platform: systemPlatform });
   // conntrack also exits with 1 when there are none.
   if (result.exitCode !== 0 && !result.stderr.includes("0 flow entries"))
     throw new CommandError("conntrack -D", result);

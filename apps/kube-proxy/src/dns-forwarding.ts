@@ -3,9 +3,10 @@
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ConfigMap } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { ForwardingConfigError, parseForwardingConfig, type ForwardingConfig } from "@triarch/dns";
-import { createInformer, type Informer } from "@triarch/informer";
+import { createInformer, type Informer } from "@triarch/informer/internal";
+import { systemPlatform } from "@triarch/platform";
 import type { ProxyContext } from "./context.ts";
 
 type Data = Readonly<Record<string, string>>;
@@ -28,7 +29,10 @@ export class DnsForwarding {
     const { clock, rng, logger, signal } = component;
     const select = { namespace: source.namespace, fieldSelector: `metadata.name=${source.name}` };
     this.#context = context;
-    this.#informer = createInformer<ConfigMap>({ client, clock, rng, logger, ref: resourceRefs.configMaps, select });
+    this.#informer = createInformer<ConfigMap>(
+      { client, clock, rng, logger, ref: resourceRefs.configMaps, select },
+      { platform: systemPlatform },
+    );
     this.#informer.onChange(changed);
     this.#informer.start(signal).then(
       () => {

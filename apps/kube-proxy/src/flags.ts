@@ -10,7 +10,8 @@ import {
   portFlag,
   portsFlag,
   type ComponentFlags,
-} from "@triarch/component";
+} from "@triarch/component/internal";
+import { systemPlatform } from "@triarch/platform";
 import { networkCidr, familyOf } from "@triarch/service-rules";
 
 export interface ProxyFlags extends ComponentFlags {
@@ -41,7 +42,10 @@ export interface ProxyFlags extends ComponentFlags {
 /** Declares the flags of `ProxyFlags`. */
 export function proxyCommand(): Command {
   const description = "Implements Services, pod routing, cluster DNS and NetworkPolicy in this network namespace";
-  return addSecureMetricsFlags(componentCommand({ name: "kube-proxy", description, healthPort: 10249 }), 10249)
+  return addSecureMetricsFlags(
+    componentCommand({ name: "kube-proxy", description, healthPort: 10249 }, { platform: systemPlatform }),
+    10249,
+  )
     .option("--kubeconfig <file>", "kubeconfig for the API servers")
     .option("--node-name <name>", "name of this node", "")
     .option("--node-ip <ips>", "addresses of this host; by default the Node's InternalIPs", ipsFlag, [])

@@ -4,8 +4,8 @@ import { createServer as createHttpServer, type RequestListener } from "node:htt
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import type { Service } from "@triarch/apimachinery";
-import { objectKey } from "@triarch/informer";
-import { limitConnections } from "@triarch/listener";
+import { objectKey } from "@triarch/informer/internal";
+import { limitConnections } from "@triarch/listener/internal";
 import type { ProxyContext } from "./context.ts";
 import { isPlainIp } from "./flags.ts";
 import { proxyHealthReport } from "./health-report.ts";

@@ -1,6 +1,7 @@
 // kube-proxy: one process per node, and one with `--host` on each other host that must reach pods and Services.
-import { runComponent } from "@triarch/component";
+import { runComponent } from "@triarch/component/internal";
+import { systemPlatform } from "@triarch/platform";
 import { proxyCommand } from "./flags.ts";
 import { runProxy } from "./run-proxy.ts";
 
-await runComponent(proxyCommand(), runProxy);
+await runComponent(proxyCommand(), runProxy, { platform: systemPlatform });

@@ -1,4 +1,4 @@
-import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
 
 export interface ProxyMetrics {
   readonly syncDuration: Histogram;

@@ -1,10 +1,11 @@
 // Enforces NetworkPolicy for this node's pods. Pods and namespaces are watched only once a policy exists.
 import { hash } from "node:crypto";
 import type { Namespace, NetworkPolicy, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { createInformer, namespaceIndex } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { createInformer, namespaceIndex } from "@triarch/informer/internal";
 import type { IpFamily, Section } from "@triarch/iptables";
 import { planPolicies, policyChain, policyChainPrefix, type PolicyPlan } from "@triarch/network-policy";
+import { systemPlatform } from "@triarch/platform";
 import { familyOf } from "@triarch/service-rules";
 import { onNodeChange, podCidrsOf } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
@@ -36,13 +37,19 @@ export function networkPolicyLoop(context: ProxyContext): SyncLoop {
   const writers = new Map(flags.clusterCidr.map(familyOf).map((family) => [family, planWriter(context, family)]));
   const { clock, rng, logger, signal } = component;
   const common = { client, clock, rng, logger };
-  const policies = createInformer<NetworkPolicy>({ ...common, ref });
-  const namespaces = createInformer<Namespace>({ ...common, ref: resourceRefs.namespaces });
-  const pods = createInformer<Pod>({
-    ...common,
-    ref: resourceRefs.pods,
-    indexers: { node: (pod) => [pod.spec?.nodeName ?? ""] },
-  });
+  const policies = createInformer<NetworkPolicy>({ ...common, ref }, { platform: systemPlatform });
+  const namespaces = createInformer<Namespace>(
+    { ...common, ref: resourceRefs.namespaces },
+    { platform: systemPlatform },
+  );
+  const pods = createInformer<Pod>(
+    {
+      ...common,
+      ref: resourceRefs.pods,
+      indexers: { node: (pod) => [pod.spec?.nodeName ?? ""] },
+    },
+    { platform: systemPlatform },
+  );
   const loop = new SyncLoop("network policies", resyncPeriodMs, async () => {
     if (!policies.hasSynced) await policies.start(signal);
     if (!pods.hasSynced && policies.lister.list().length > 0)

@@ -1,7 +1,7 @@
 // The addresses and ports of the cluster's own hosts, which no Service may capture.
 import { networkInterfaces } from "node:os";
 import type { ServiceCIDR } from "@triarch/apimachinery";
-import type { Lister } from "@triarch/informer";
+import type { Lister } from "@triarch/informer/internal";
 import type { ProtectedHosts } from "@triarch/service-rules";
 import { apiPorts as apiPortsOf, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";

@@ -1,9 +1,9 @@
 // The iptables rules of one IP family. Only Services that changed are planned, and only chains that changed are written.
 import { hash } from "node:crypto";
 import type { Service } from "@triarch/apimachinery";
-import type { BalancedKubeClient } from "@triarch/client";
-import type { Component } from "@triarch/component";
-import { objectKey } from "@triarch/informer";
+import type { BalancedKubeClient } from "@triarch/client/internal";
+import type { Component } from "@triarch/component/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { RuleSet, type Fallback, type IpFamily, type Section, type TableText } from "@triarch/iptables";
 import {
   familyOf,

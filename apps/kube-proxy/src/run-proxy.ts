@@ -1,6 +1,6 @@
 // Wires the parts of kube-proxy. When it stops, rules and routes stay in the kernel and traffic keeps flowing.
-import { createEventRecorder } from "@triarch/client";
-import type { Component } from "@triarch/component";
+import { createEventRecorder } from "@triarch/client/internal";
+import type { Component } from "@triarch/component/internal";
 import { familyOf } from "@triarch/service-rules";
 import { Announcer } from "./announcer.ts";
 import { cleanUp } from "./cleanup.ts";

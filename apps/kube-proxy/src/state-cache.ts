@@ -3,9 +3,9 @@
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
-import type { KubeObject } from "@triarch/client";
-import type { Component } from "@triarch/component";
-import { Indexer, objectKey } from "@triarch/informer";
+import type { KubeObject } from "@triarch/client/internal";
+import type { Component } from "@triarch/component/internal";
+import { Indexer, objectKey } from "@triarch/informer/internal";
 import {
   onNodeChange,
   serviceIndexes,

@@ -3,8 +3,9 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { linkWithAddress, listLinks } from "@triarch/cni";
 import type { IpFamily, Section } from "@triarch/iptables";
-import { tryCommand } from "@triarch/machine";
-import type { Logger } from "@triarch/telemetry";
+import { tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { ProxyFlags } from "./flags.ts";
 import type { Ownership } from "./ownership.ts";
 
@@ -51,7 +52,7 @@ export async function writeSysctls(sysctls: Sysctls): Promise<string[]> {
 
 async function nodeSysctls(family: IpFamily, flags: ProxyFlags, logger: Logger): Promise<Map<string, string>> {
   const bridged = `net/bridge/bridge-nf-call-${family === "IPv4" ? "iptables" : "ip6tables"}`;
-  if ((await read(bridged)) === undefined) await tryCommand("modprobe", ["br_netfilter"]);
+  if ((await read(bridged)) === undefined) await tryCommand("modprobe", ["br_netfilter"], { platform: systemPlatform });
   if ((await read(bridged)) === undefined) {
     logger.error(
       {},

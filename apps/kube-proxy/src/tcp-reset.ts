@@ -2,7 +2,7 @@
 //
 // A reset needs the connection's sequence number, which only the client knows. So this host sends the client a SYN in the
 // server's name. The client responds with an ACK, and this kernel responds to that with the right reset (RFC 9293 §3.5.1).
-import { knock } from "@triarch/outbound";
+import { knock } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
 import { familyOf, hostCidr } from "@triarch/service-rules";
 import type { Connection } from "./conntrack.ts";

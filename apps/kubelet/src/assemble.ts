@@ -7,10 +7,10 @@ import {
   type PersistentVolume,
   type Service,
 } from "@triarch/apimachinery";
-import { createEventRecorder, resourceRefs } from "@triarch/client";
+import { createEventRecorder, resourceRefs } from "@triarch/client/internal";
 import { guardFolder } from "@triarch/failover";
-import type { Informer, SharedInformer } from "@triarch/informer";
-import { PodCgroups } from "@triarch/machine";
+import type { Informer, SharedInformer } from "@triarch/informer/internal";
+import { PodCgroups } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";

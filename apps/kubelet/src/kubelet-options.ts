@@ -1,8 +1,8 @@
 import type { Clock, Rng } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import type { NodeRuntime } from "@triarch/cri";
-import type { KeyPairPaths } from "@triarch/pki";
-import type { Logger, Registry } from "@triarch/telemetry";
+import type { KeyPairPaths } from "@triarch/pki/internal";
+import type { Logger, Registry } from "@triarch/telemetry/internal";
 import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import type { NetworkCheck } from "./node/node-agent.ts";
 import type { Registration } from "./node/node-status.ts";

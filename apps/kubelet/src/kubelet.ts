@@ -1,11 +1,11 @@
 // The parts of a kubelet, and the order in which they start and stop.
 import { once } from "node:events";
 import { deepEqual, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { createInformer, type Informer } from "@triarch/informer";
-import { watchShutdown } from "@triarch/machine";
+import { resourceRefs } from "@triarch/client/internal";
+import { createInformer, type Informer } from "@triarch/informer/internal";
+import { watchShutdown } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
-import { createRegistry } from "@triarch/telemetry";
+import { createRegistry } from "@triarch/telemetry/internal";
 import { assemble } from "./assemble.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import { KubeletMetrics } from "./metrics/kubelet-metrics.ts";

@@ -9,9 +9,9 @@ import {
   runComponent,
   type Component,
   type ComponentFlags,
-} from "@triarch/component";
+} from "@triarch/component/internal";
 import { parseDurationMs } from "@triarch/base";
-import { cniPluginDirs, localImage } from "@triarch/machine";
+import { cniPluginDirs, localImage } from "@triarch/machine/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import { runKubelet } from "./kubelet.ts";

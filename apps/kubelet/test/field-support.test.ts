@@ -67,7 +67,7 @@ t.test("every rejected field is named in the error", (t) => {
   for (const { name, entry, specWith } of rejected) {
     const pod = { spec: specWith(entry?.rejection?.value ?? { any: "value" }) } as Pod;
     t.throws(
-      () => rejectUnsupported(pod, pod.spec?.ephemeralContainers?.[0]),
+      () => rejectUnsupported(pod, { starting: pod.spec?.ephemeralContainers?.[0] }),
       new RegExp(`\\.${name}\\b.* is not supported; `),
     );
   }

@@ -2,9 +2,9 @@
 // feeds the watchdog. Its calls are synchronous, so that nothing can queue ahead of them.
 import { messageOf, type Timer } from "@triarch/base";
 import { GuardProtocol, guardTiming, type Duty, type MachineFacts, type Permit } from "@triarch/failover";
-import { bootIdOf, signalPodProcesses } from "@triarch/machine";
+import { bootIdOf, signalPodProcesses } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { GuardFiles } from "./guard-files.ts";
 import { Watchdog } from "./watchdog.ts";
 

@@ -13,7 +13,7 @@ import {
   type PodChoice,
   type PodChoices,
 } from "@triarch/failover";
-import { writePrivateFile } from "@triarch/pki";
+import { writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 
 export class GuardFiles {
@@ -74,7 +74,7 @@ export class GuardFiles {
     const platform = this.#platform;
     const file = join(this.#folder, permitFiles.memory);
     try {
-      await writePrivateFile(file, text, 0o600, { platform });
+      await writePrivateFile(file, text, { mode: 0o600, platform });
     } catch {
       if (platform.files.existsSync(file)) await platform.files.writeFile(file, "", { flush: true });
     }

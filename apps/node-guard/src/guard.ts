@@ -9,9 +9,9 @@ import {
   type Roster,
   type Witness,
 } from "@triarch/failover";
-import { knock } from "@triarch/outbound";
+import { knock } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Enforcer } from "./enforcer.ts";
 import type { GuardLease } from "./guard-lease.ts";
 import { Pause } from "./pause.ts";

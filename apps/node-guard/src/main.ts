@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import type { Command } from "commander";
 import { guardNamespace, guardPort, rosterName, type ConfigMap } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import {
   componentCommand,
   durationFlag,
@@ -11,10 +11,10 @@ import {
   runComponent,
   type Component,
   type ComponentFlags,
-} from "@triarch/component";
+} from "@triarch/component/internal";
 import { guardTimeouts, leaseMsOf, rosterOf } from "@triarch/failover";
-import { createInformer } from "@triarch/informer";
-import { tryCommand } from "@triarch/machine";
+import { createInformer } from "@triarch/informer/internal";
+import { tryCommand } from "@triarch/machine/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { Enforcer } from "./enforcer.ts";
 import { GuardLease } from "./guard-lease.ts";
@@ -90,7 +90,7 @@ async function run(flags: Flags, component: Component): Promise<void> {
 
 async function isMachineStopping(platform: Platform): Promise<boolean> {
   if (platform.process.env["INVOCATION_ID"] === undefined) return false;
-  const { stdout } = await tryCommand("systemctl", ["is-system-running"], { timeoutMs: 2_000 }, { platform });
+  const { stdout } = await tryCommand("systemctl", ["is-system-running"], { timeoutMs: 2_000, platform });
   return stdout.trim() === "stopping";
 }
 

@@ -1,7 +1,7 @@
 // Applies informer events to the cache and the queue.
 import { isDeepStrictEqual } from "node:util";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
-import { type InformerEvent, objectKey } from "@triarch/informer";
+import { type InformerEvent, objectKey } from "@triarch/informer/internal";
 import { type ClusterCache, type Profile, shapeKey } from "@triarch/scheduling";
 import type { SchedulingQueue } from "./scheduling-queue.ts";
 import type { Sources } from "./sources.ts";

@@ -1,6 +1,6 @@
 // kube-scheduler: one process runs per master, and the holder of the Lease schedules.
 import type { Command } from "commander";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
@@ -10,7 +10,7 @@ import {
   type LeaderElectionFlags,
   runComponent,
   runElected,
-} from "@triarch/component";
+} from "@triarch/component/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
 import type { SchedulerConfig } from "./config/load.ts";

@@ -1,10 +1,10 @@
 // The scheduling loop. Decisions are made one at a time, each seeing all earlier ones; their writes run concurrently.
 import type { Pod } from "@triarch/apimachinery";
 import { assertDefined, type Clock, type Rng, type Timers } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import type { Platform } from "@triarch/platform";
 import { ClusterCache, defaultProfile, Planner, type Profile } from "@triarch/scheduling";
-import type { Logger, Registry } from "@triarch/telemetry";
+import type { Logger, Registry } from "@triarch/telemetry/internal";
 import { addEventHandlers } from "./event-handlers.ts";
 import { Executor } from "./executor.ts";
 import { createMetrics, type SchedulerMetrics } from "./metrics.ts";

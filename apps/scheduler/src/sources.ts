@@ -20,7 +20,7 @@ import {
   type VolumeAttachment,
 } from "@triarch/apimachinery";
 import type { Timers } from "@triarch/base";
-import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client";
+import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client/internal";
 import {
   type CacheSource,
   createInformer,
@@ -28,10 +28,10 @@ import {
   namespaceIndex,
   objectKey,
   StandbyCache,
-} from "@triarch/informer";
+} from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
 import { claimKeys, type Listers } from "@triarch/scheduling";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 export type Sources = ReturnType<typeof createSources>;
 

@@ -7,8 +7,8 @@ import {
   volumeAnnotation,
   volumeAnnotations,
 } from "@triarch/apimachinery";
-import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import { type ClaimBinding, isClaimBound, isReachable, type Listers, type NodeState } from "@triarch/scheduling";
 import { listersOf, type Sources } from "./sources.ts";
 

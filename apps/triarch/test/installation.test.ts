@@ -6,7 +6,7 @@ import { clusterPaths, defaultHostDataDir } from "@triarch/host-files";
 import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { requireStartable } from "../bin/own-node.js";
-import { buildProgram } from "../src/cli/program.ts";
+import { buildProgram } from "../src/compat/platform.ts";
 import { serviceInstallCommand } from "../src/commands/service.ts";
 import { whatToTry } from "../src/commands/up.ts";
 import { completionScript } from "../src/output/completion.ts";

@@ -8,8 +8,8 @@ import {
   type Scale,
 } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { extendSeries, limitScaling, milliOf, nameOf, stableJson, type ScalingSeries } from "@triarch/reconcile";
 import { readMetric, type MetricReading, type MetricScope } from "../autoscaler/metrics.ts";
 import { Report } from "../autoscaler/report.ts";

@@ -1,7 +1,7 @@
 import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachinery";
 import { nextBackoffMs } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   controllerOf,
   daemonPlacement,

@@ -1,7 +1,7 @@
 // Maintains the status of PodDisruptionBudgets, which the API server uses to allow or reject evictions.
 import type { LabelSelector, Pod, PodDisruptionBudget } from "@triarch/apimachinery";
-import { resourceRefs, type ResourceRef } from "@triarch/client";
-import { objectKey, type Lister } from "@triarch/informer";
+import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
+import { objectKey, type Lister } from "@triarch/informer/internal";
 import {
   needsControllerReplicas,
   controllerOf,

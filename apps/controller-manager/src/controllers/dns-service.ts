@@ -1,7 +1,7 @@
 // The Service kube-system/kube-dns, in which charts look up the DNS address. It also reserves that address.
 import type { Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 
 const key = "kube-system/kube-dns";

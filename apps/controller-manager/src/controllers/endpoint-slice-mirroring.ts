@@ -1,6 +1,6 @@
 import type { Endpoints, EndpointSlice, Service } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   managedByLabel,
   mirroredSlices,

@@ -1,6 +1,6 @@
 import type { Endpoints, Service } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import { planEndpoints } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { watchServicePods } from "../service-pods.ts";

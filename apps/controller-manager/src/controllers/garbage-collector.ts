@@ -2,8 +2,8 @@
 // graph only selects candidates; each decision uses a fresh read of the candidate and of its owners.
 import type { OwnerReference } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import type { KubeObject, ResourceRef } from "@triarch/client";
-import type { InformerEvent } from "@triarch/informer";
+import type { KubeObject, ResourceRef } from "@triarch/client/internal";
+import type { InformerEvent } from "@triarch/informer/internal";
 import { deletionPhase, OwnerGraph, planGarbage, type GraphNode, type OwnerState } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { discoverResources, resourceName } from "../discovery.ts";

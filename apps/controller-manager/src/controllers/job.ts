@@ -1,7 +1,7 @@
 // The Job controller, and the two loops that clean up after it.
 import type { CronJob, Job, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   controllerOf,
   finishedCondition,

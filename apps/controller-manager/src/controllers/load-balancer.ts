@@ -1,6 +1,6 @@
 import type { Node, Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { ingressIps, planLoadBalancer } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 

@@ -1,6 +1,6 @@
 import type { Node, PersistentVolume, PersistentVolumeClaim, StorageClass } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   hasReclaimed,
   isBeingDeleted,

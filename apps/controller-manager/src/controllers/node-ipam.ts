@@ -1,6 +1,6 @@
 import { formatIp, parseIpRange, type IpRange, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { freeSubnet, podRangesOf } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { podRanges } from "../network-flags.ts";

@@ -1,7 +1,7 @@
 import type { Lease, Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { isFencedInPlace, isMinority } from "@triarch/failover";
-import { knock } from "@triarch/outbound";
+import { knock } from "@triarch/outbound/internal";
 import {
   defaultEvictionLimits,
   isOutOfService,

@@ -1,6 +1,6 @@
 import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   disruptionConditions,
   hasEnded,

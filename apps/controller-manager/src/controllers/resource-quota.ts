@@ -3,8 +3,8 @@
 // for objects that were never stored.
 import { isQuotaOf, quotaUsage, resources } from "@triarch/api";
 import { parseTime, type JsonObject, type ResourceQuota } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
-import { namespaceIndex, objectKey, type Informer, type InformerEvent } from "@triarch/informer";
+import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { namespaceIndex, objectKey, type Informer, type InformerEvent } from "@triarch/informer/internal";
 import { planQuota, stableJson } from "@triarch/reconcile";
 import { discoverResources, resourceName, type ServedResource } from "../discovery.ts";
 import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";

@@ -1,7 +1,7 @@
 import type { ControllerRevision, PersistentVolumeClaim, Pod, StatefulSet } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, type Lister } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, type Lister } from "@triarch/informer/internal";
 import {
   controllerOf,
   identityLabels,

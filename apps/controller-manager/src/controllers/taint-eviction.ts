@@ -1,7 +1,7 @@
 import type { Node, Pod } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client";
+import { ApiError, resourceRefs } from "@triarch/client/internal";
 import { isFencedInPlace } from "@triarch/failover";
-import { objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   disruptionConditions,
   nodeReadiness,

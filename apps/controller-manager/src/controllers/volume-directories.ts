@@ -9,8 +9,8 @@ import {
   type PersistentVolume,
   type Pod,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import { claimNamesOf, hasEnded, isBeingDeleted, nameOf, planDirectory, uidOf } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

@@ -1,9 +1,9 @@
 // Fills in service account token Secrets and deletes expired bootstrap tokens. Each watches only its own type of Secret.
 import type { Secret, ServiceAccount } from "@triarch/apimachinery";
-import { bootstrapSecretType, bootstrapTokenExpiryMs, signSecretToken } from "@triarch/auth";
-import { ApiError, resourceRefs } from "@triarch/client";
-import { createInformer, namespaceIndex } from "@triarch/informer";
-import { dayMs } from "@triarch/pki";
+import { bootstrapSecretType, bootstrapTokenExpiryMs, signSecretToken } from "@triarch/auth/internal";
+import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { createInformer, namespaceIndex } from "@triarch/informer/internal";
+import { dayMs } from "@triarch/pki/internal";
 import { type Controller, type ControllerContext, queueController } from "../controller.ts";
 
 const nameAnnotation = "kubernetes.io/service-account.name";

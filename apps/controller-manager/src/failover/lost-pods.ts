@@ -1,6 +1,6 @@
 // The pods of a lost machine, and the two ways in which they leave it.
 import type { Node, PersistentVolume, Pod, Toleration } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
 import {
   claimKey,
   exclusiveClaims,
@@ -12,7 +12,7 @@ import {
   disruptionReason,
   isTakenAway,
 } from "@triarch/failover";
-import { objectKey, splitKey, type Lister } from "@triarch/informer";
+import { objectKey, splitKey, type Lister } from "@triarch/informer/internal";
 import { controllerOf, disruptionConditions, hasEnded, nameOf } from "@triarch/reconcile";
 import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

@@ -1,6 +1,6 @@
 // Moves the pods of a lost machine, and says what cannot move (ADR 23).
 import type { Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import {
   conditionOf,
   failoverCondition,
@@ -11,7 +11,7 @@ import {
   type Commitment,
   type Outcome,
 } from "@triarch/failover";
-import { objectKey } from "@triarch/informer";
+import { objectKey } from "@triarch/informer/internal";
 import {
   isBeingDeleted,
   nameOf,

@@ -1,10 +1,10 @@
 // For how long nothing of a node has been heard: not its kubelet, its guard or its kernel.
 import { isIP } from "node:net";
 import { hostAddresses, guardLeaseName, guardNamespace, parseTime, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs, type ObjectKey } from "@triarch/client";
+import { resourceRefs, type ObjectKey } from "@triarch/client/internal";
 import { guardRecordOf, guardTiming, isMinority } from "@triarch/failover";
-import { objectKey, type Lister } from "@triarch/informer";
-import { knock } from "@triarch/outbound";
+import { objectKey, type Lister } from "@triarch/informer/internal";
+import { knock } from "@triarch/outbound/internal";
 import { nameOf, nodeReadiness } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

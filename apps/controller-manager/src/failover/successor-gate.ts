@@ -2,9 +2,9 @@
 // node with a pod of that claim has shown, since the new pod was bound, that it could confirm that pod's end. Otherwise the
 // wait ends with that pod: through a proof, the out-of-service taint, the deletion of its Node or a forced deletion.
 import { clearedCondition, type Lease, type Node, type Pod, type PodCondition } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { challengeCondition, claimsOf, conditionOf, guardRecordOf, hasStarted, isCleared } from "@triarch/failover";
-import { objectKey, splitKey } from "@triarch/informer";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import { hasEnded, isBeingDeleted, nameOf, nodeReadiness, uidOf } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { LostPods } from "./lost-pods.ts";

@@ -1,6 +1,6 @@
 // Limits the events about one object, at client-go's rate. Scaling to 3,000 pods would otherwise write 3,000 events.
 import type { Clock } from "@triarch/base";
-import type { EventRecorder } from "@triarch/client";
+import type { EventRecorder } from "@triarch/client/internal";
 
 const burst = 25;
 const refillMs = 300_000;

@@ -1,7 +1,7 @@
 // Stores and prunes the ControllerRevisions of a DaemonSet or StatefulSet.
 import type { ControllerRevision } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { expiredRevisions, isBeingDeleted, planRevision, type Revisioned } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { StaleOwner, type OwnerControl } from "./owner-control.ts";

@@ -1,6 +1,6 @@
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { objectKey, splitKey } from "@triarch/informer";
+import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, splitKey } from "@triarch/informer/internal";
 import { notReadyConditions } from "@triarch/reconcile";
 import { nowOf, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "./errors.ts";

@@ -1,14 +1,14 @@
 // One informer per resource for all controllers, and the indexes that keep a reconcile from scanning a namespace.
 import { setMaxListeners } from "node:events";
 import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/apimachinery";
-import type { KubeObject, ResourceRef } from "@triarch/client";
+import type { KubeObject, ResourceRef } from "@triarch/client/internal";
 import {
   createInformer,
   type IndexFunction,
   type InformerOptions,
   type SharedInformer,
   type StandbyCache,
-} from "@triarch/informer";
+} from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
 import { controllerOf } from "@triarch/reconcile";
 import { keyOf, withoutManagedFields, type StandbyCaches } from "./standby-caches.ts";

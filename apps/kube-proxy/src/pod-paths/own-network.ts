@@ -2,9 +2,9 @@
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { queryIp, tunnelName, type Route } from "@triarch/cni";
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
 import { policyChain } from "@triarch/network-policy";
-import type { Platform } from "@triarch/platform";
+import { systemPlatform, type Platform } from "@triarch/platform";
 import { containsAddress, familyOf } from "@triarch/service-rules";
 import type { ProxyFlags } from "../flags.ts";
 import { firstResponding, gatewayOf } from "./pod-knock.ts";
@@ -42,13 +42,17 @@ export async function inspectOwnPods(
 
 /** Our rules admit probes of the gateway, but cannot override a table of nftables other than those of iptables. */
 async function hasForeignInputChain(): Promise<boolean> {
-  const tables = (await runCommand("nft", ["list", "chains"]).catch(() => "")).split(/^table /m);
+  const tables = (await runCommand("nft", ["list", "chains"], { platform: systemPlatform }).catch(() => "")).split(
+    /^table /m,
+  );
   return tables.some((table) => table.includes("hook input") && !/^ip6? (filter|nat|mangle|security) /.test(table));
 }
 
 /** From the kernel, whose rules may lag behind the policies. */
 async function isolatedRanges(cidr: string): Promise<string[]> {
-  const rules = await runCommand(familyOf(cidr) === "IPv4" ? "iptables" : "ip6tables", ["-w", "1", "-S", policyChain]);
+  const rules = await runCommand(familyOf(cidr) === "IPv4" ? "iptables" : "ip6tables", ["-w", "1", "-S", policyChain], {
+    platform: systemPlatform,
+  });
   return [...rules.matchAll(/(?<!!) -d (\S+)/g)].map(([, range = ""]) => range);
 }
 

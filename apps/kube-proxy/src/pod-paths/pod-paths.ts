@@ -2,7 +2,7 @@
 //
 // While a path works, a check is one TCP handshake with a pod. If that is silent, an inquiry follows: the node's report
 // names addresses that must respond, and two failed tests of those make the path broken. See verdict.ts.
-import type { Component } from "@triarch/component";
+import type { Component } from "@triarch/component/internal";
 import { familyOf, type IpFamily } from "@triarch/service-rules";
 import { internalIps, podRangesOf, type ClusterView } from "../cluster-state.ts";
 import type { ProxyFlags } from "../flags.ts";

@@ -2,8 +2,8 @@
 // suspicion only makes it probe at once.
 import { request } from "node:http";
 import type { Node } from "@triarch/apimachinery";
-import type { Component } from "@triarch/component";
-import { objectKey } from "@triarch/informer";
+import type { Component } from "@triarch/component/internal";
+import { objectKey } from "@triarch/informer/internal";
 import { internalIps, isPort, isReady, podRangesOf, type ClusterView } from "../cluster-state.ts";
 import { firstResponding, gatewayOf, podAddresses, targetsAt } from "../pod-paths/pod-knock.ts";
 import { nameList } from "../pod-paths/verdict.ts";

@@ -27,7 +27,12 @@ export function withoutBrokenRanges(
   });
 }
 
-/** The last ready endpoints of an address family and port stay, and so do those of a Service that publishes unready ones. */
+/**
+ * Removes unreachable endpoints, with two exceptions:
+ * - A slice stays whole if one of its ports would have no ready endpoint left in its address family. The probes may be
+ *   wrong, and without an endpoint every connection is certain to fail.
+ * - A Service with `publishNotReadyAddresses` keeps all, because its owner wants traffic sent whatever their health.
+ */
 function onlyReachable(
   service: Service | undefined,
   slices: readonly EndpointSlice[],

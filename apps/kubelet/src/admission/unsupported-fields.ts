@@ -12,7 +12,10 @@ export class UnsupportedFieldError extends ConfigError {}
  * An ephemeral container counts only when it is the one to start, so that it cannot block the others.
  * @throws UnsupportedFieldError naming each field and what to do instead
  */
-export function rejectUnsupported({ spec }: Pod, starting?: Container, features: Features = {}): void {
+export function rejectUnsupported(
+  { spec }: Pod,
+  { starting, features = {} }: { readonly starting?: Container | undefined; readonly features?: Features } = {},
+): void {
   const ephemeralContainers = (spec?.ephemeralContainers ?? []).map((container) =>
     container === starting ? container : {},
   );

@@ -1,7 +1,7 @@
 // Reads the ConfigMaps, Secrets and tokens that pods refer to from the API, when a container is created.
 import { base64Bytes, parseTime, type ConfigMap, type Pod, type Secret } from "@triarch/apimachinery";
 import { type Clock, messageOf, utf8 } from "@triarch/base";
-import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client";
+import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client/internal";
 
 /** Something that the pod refers to is missing or unusable. The container waits with CreateContainerConfigError. */
 export class ConfigError extends Error {

@@ -11,7 +11,7 @@ import {
   type Value,
 } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { DevicePluginInfo } from "../volumes/csi/driver-registry.ts";
 import { pluginApi, pluginApiVersion, registrationSocket } from "./plugin-api.ts";
 

@@ -1,7 +1,7 @@
 // The images that this kubelet brought to the machine. They are the only ones that it ever removes.
 import { serialQueue } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 
 interface Entry {
@@ -67,9 +67,7 @@ export class PulledImages {
   #save(): Promise<unknown> {
     const write = (): Promise<void> => {
       const images = [...this.#ids].map(([image, id]): Entry => ({ image, id }));
-      return writePrivateFile(this.#file, JSON.stringify({ formatVersion: 1, images }), undefined, {
-        platform: this.#platform,
-      });
+      return writePrivateFile(this.#file, JSON.stringify({ formatVersion: 1, images }), { platform: this.#platform });
     };
     return this.#serially(write);
   }

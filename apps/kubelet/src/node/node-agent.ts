@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { providedIpAnnotation, type Node, type NodeStatus } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Timers } from "@triarch/base";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import type { Lister } from "@triarch/informer";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import type { Lister } from "@triarch/informer/internal";
 import type { ContainerRuntime } from "@triarch/cri";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { SerialTask } from "../model/serial-task.ts";
 import type { Pressure } from "../resources/eviction-manager.ts";
 import { cloudAddresses, registrationProblem } from "./cloud-provider.ts";

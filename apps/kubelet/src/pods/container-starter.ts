@@ -37,7 +37,8 @@ export async function startContainer(context: PodContext, request: StartRequest)
   const event = eventsOf(context, pod, container.name);
   let reason = "CreateContainerError";
   try {
-    if (context.directories !== undefined) rejectUnsupported(pod, container, await runtime.features());
+    if (context.directories !== undefined)
+      rejectUnsupported(pod, { starting: container, features: await runtime.features() });
     const { image = "", imagePullPolicy: policy } = container;
     const id = await create(context, request, await resources.images.ensure({ pod, image, policy, event, signal }));
     event("Normal", "Created", `Container created: ${container.name}`);

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { timeText, type PersistentVolume, type Pod } from "@triarch/apimachinery";
 import { messageOf, type Timer } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { ContainerRecord, NodeRuntime } from "@triarch/cri";
 import {
   exclusiveClaims,
@@ -22,10 +22,10 @@ import {
   type Permit,
   type PodChoice,
 } from "@triarch/failover";
-import { objectKey, type SharedInformer } from "@triarch/informer";
-import { bootIdOf, signalPodProcesses } from "@triarch/machine";
+import { objectKey, type SharedInformer } from "@triarch/informer/internal";
+import { bootIdOf, signalPodProcesses } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { FenceChallenges } from "./fence-challenges.ts";
 import { wasKilledAt } from "./fence-stop.ts";

@@ -1,7 +1,7 @@
 // Executes the plans of one pod, and holds what they leave behind for the next plan and the status.
 import type { Pod, RuntimeClass } from "@triarch/apimachinery";
 import { assertNever, messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import type { ContainerRecord, PodRecord, Sandbox } from "@triarch/cri";
 import { rejectReservedPorts } from "../admission/reserved-ports.ts";
 import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";
@@ -141,7 +141,7 @@ export class PodRunner {
     const event = eventsOf(this.#context, pod);
     let reason = "FailedMount";
     try {
-      if (directories !== undefined) rejectUnsupported(pod, undefined, await runtime.features());
+      if (directories !== undefined) rejectUnsupported(pod, { features: await runtime.features() });
       await this.#resources.setUpVolumes(pod, false, signal);
       signal.throwIfAborted();
       reason = "FailedCreatePodSandBox";

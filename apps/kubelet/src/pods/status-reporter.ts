@@ -2,10 +2,10 @@
 // Only each pod's newest status is queued, at most one request per pod is in flight, and an unchanged status is not
 // sent.
 import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import { createWorkQueue, type WorkQueue } from "@triarch/informer";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { createWorkQueue, type WorkQueue } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { resizeConditions } from "./pod-status.ts";
 
@@ -34,7 +34,7 @@ export class StatusReporter {
   readonly #responses = new Map<string, Pod>();
 
   constructor(platform: Platform, options: StatusReporterOptions) {
-    this.#queue = createWorkQueue(undefined, { platform });
+    this.#queue = createWorkQueue({ platform });
     this.#options = options;
   }
 

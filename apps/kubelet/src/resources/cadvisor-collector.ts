@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { ContainerProcess, NodeRuntime } from "@triarch/cri";
-import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine";
+import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { containerNamed, statusNamed, uidOf } from "../model/pod-containers.ts";
 import { cadvisorMetrics, type MeasuredCgroup } from "./cadvisor-report.ts";
@@ -33,7 +33,7 @@ export class CadvisorCollector {
   constructor(platform: Platform, options: CadvisorOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#kernel = options.kernel ?? new KernelStats(undefined, { platform });
+    this.#kernel = options.kernel ?? new KernelStats({ platform });
   }
 
   /** Concurrent requests share one collection. @throws Error if the runtime does not respond */

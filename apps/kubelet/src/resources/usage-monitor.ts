@@ -2,7 +2,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { isDiskMedium } from "../containers/huge-pages.ts";
 import { uidOf } from "../model/pod-containers.ts";
@@ -115,12 +115,9 @@ export class UsageMonitor {
       if (emptyDir === undefined || !isDiskMedium(emptyDir.medium)) continue;
       if (!isFileName(uidOf(pod)) || !isFileName(name)) continue;
       // du exits with an error if a file vanishes, and still prints the total.
-      const { stdout } = await tryCommand(
-        "du",
-        ["-skx", this.#directories.disk(uidOf(pod), "volumes", name)],
-        undefined,
-        { platform: this.#platform },
-      );
+      const { stdout } = await tryCommand("du", ["-skx", this.#directories.disk(uidOf(pod), "volumes", name)], {
+        platform: this.#platform,
+      });
       emptyDirs.set(name, (parseInt(stdout, 10) || 0) * 1024);
     }
     return { containers, emptyDirs };

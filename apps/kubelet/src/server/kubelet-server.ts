@@ -3,14 +3,14 @@
 import type { Server } from "node:https";
 import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth";
+import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth/internal";
 import { messageOf } from "@triarch/base";
 import type { ContainerRuntime } from "@triarch/cri";
-import { limitConnections } from "@triarch/listener";
+import { limitConnections } from "@triarch/listener/internal";
 import type { Platform } from "@triarch/platform";
-import { createStreamingServer } from "@triarch/streaming";
-import { trustEveryCa } from "@triarch/pki";
-import type { Logger, Registry } from "@triarch/telemetry";
+import { createStreamingServer } from "@triarch/streaming/internal";
+import { trustEveryCa } from "@triarch/pki/internal";
+import type { Logger, Registry } from "@triarch/telemetry/internal";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
 import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/usage-reports.ts";
@@ -18,7 +18,7 @@ import { LogRequestError, openLogs } from "./container-logs.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { runningPods } from "./running-pods.ts";
 import { PodStreams } from "./streaming-target.ts";
-import { followTlsFiles, type TlsFiles } from "@triarch/pki";
+import { followTlsFiles, type TlsFiles } from "@triarch/pki/internal";
 
 export interface KubeletServerOptions {
   readonly host: string;

@@ -56,7 +56,7 @@ function quantitiesAsStrings(key: unknown, value: unknown): unknown {
 
 function validate(pod: Pod, name: string): void {
   // What depends on the runtime is checked when the pod starts.
-  rejectUnsupported(pod, undefined, { userNamespaces: true });
+  rejectUnsupported(pod, { features: { userNamespaces: true } });
   podRequests(pod);
   const containers = allContainers(pod).map(({ container }) => container);
   const { volumes = [], serviceAccountName, imagePullSecrets = [] } = pod.spec ?? {};

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { messageOf, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { objectKey, splitKey, type Lister } from "@triarch/informer";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { objectKey, splitKey, type Lister } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { configAnnotations, isMirror, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import { SerialTask } from "../model/serial-task.ts";

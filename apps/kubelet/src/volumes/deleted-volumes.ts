@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { PersistentVolume } from "@triarch/apimachinery";
 import { confinedNames, isFileName } from "@triarch/base";
-import { removeMountedTree } from "@triarch/machine";
+import { removeMountedTree } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 
 /** Replaces the time of a directory that is being removed, which makes it the oldest and matches no volume. */

@@ -11,10 +11,10 @@ import {
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { createWorkQueue, type Informer } from "@triarch/informer";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { createWorkQueue, type Informer } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { DeletedVolumes } from "./deleted-volumes.ts";
 import type { LocalVolumes } from "./local-volumes.ts";
 
@@ -45,7 +45,7 @@ export async function runLocalPathReclaimer(
   signal: AbortSignal,
 ): Promise<void> {
   const { volumes, nodes, nodeName, logger } = options;
-  const queue = createWorkQueue(undefined, { platform });
+  const queue = createWorkQueue({ platform });
   options.localVolumes.follow(ownVolumes(options), () => queue.add(nodeName));
   volumes.onChange(({ object }) => localPathNode(object) === nodeName && queue.add(nodeName));
   // The report differs from the last one written after a restore, and while the cache lags behind that write.

@@ -10,7 +10,7 @@ import {
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import { confinedNames, serialQueue } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import type { NodeDirectories } from "./node-directories.ts";

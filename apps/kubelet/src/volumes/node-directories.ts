@@ -9,7 +9,7 @@
 // NFS and CSI volumes are mounted outside pods/, so that removing a pod's directory cannot reach their data.
 import { join, resolve } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
-import { mountTmpfs, removeMountedTree } from "@triarch/machine";
+import { mountTmpfs, removeMountedTree } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { DeletedVolumes } from "./deleted-volumes.ts";
 

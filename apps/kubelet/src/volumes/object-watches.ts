@@ -1,10 +1,10 @@
 // Watches the ConfigMaps and Secrets that volumes are made of, one watch for each object: a node may read no others.
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { createInformer } from "@triarch/informer";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { createInformer } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { projectionsOf } from "./projected-files.ts";
 
 /** Further objects are read at their pods' periodic refresh only. */

@@ -6,7 +6,7 @@
 // Users' data is mounted here, so nothing in it is ever removed recursively.
 import { join, normalize, resolve } from "node:path";
 import { serialQueue } from "@triarch/base";
-import { makeSharedMount } from "@triarch/machine";
+import { makeSharedMount } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 
 export const standardRoot = "/var/lib/kubelet";

@@ -2,7 +2,7 @@
 // that run all of Node's file calls, and cannot be cancelled. So a child process tries the file system first, and only
 // two calls run at a time. Servers that tenants choose get one of the two, so that they cannot block other volumes.
 import type { Timers } from "@triarch/base";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 
@@ -34,7 +34,7 @@ export class RemoteFiles {
     // A process that waits for a disk cannot be killed, so its end is not awaited.
     const timer = this.#timers.after(patienceMs, () => late.resolve(undefined));
     const result = await Promise.race([
-      tryCommand("stat", ["-f", "--", path], { timeoutMs: patienceMs }, { platform: this.#platform }),
+      tryCommand("stat", ["-f", "--", path], { timeoutMs: patienceMs, platform: this.#platform }),
       late.promise,
     ]);
     timer.cancel();

@@ -2,10 +2,10 @@
 import { join, resolve } from "node:path";
 import type { Node, PersistentVolume } from "@triarch/apimachinery";
 import type { Clock, Timers } from "@triarch/base";
-import type { EventRecorder, KubeClient } from "@triarch/client";
-import type { Informer } from "@triarch/informer";
+import type { EventRecorder, KubeClient } from "@triarch/client/internal";
+import type { Informer } from "@triarch/informer/internal";
 import type { Platform } from "@triarch/platform";
-import { Registry, type Logger } from "@triarch/telemetry";
+import { Registry, type Logger } from "@triarch/telemetry/internal";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import { SerialTask } from "../model/serial-task.ts";

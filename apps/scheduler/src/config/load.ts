@@ -1,8 +1,8 @@
 // Reads a KubeSchedulerConfiguration file. Unknown fields are errors.
 import * as z from "zod";
 import { parseDurationMs } from "@triarch/base";
-import type { LeaderElectionFlags } from "@triarch/component";
-import { parseYaml, readYamlFile, validate } from "@triarch/config-file";
+import type { LeaderElectionFlags } from "@triarch/component/internal";
+import { parseYaml, readYamlFile, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";
@@ -72,7 +72,7 @@ const schema = z
 
 /** @throws ConfigFileError that names the file and each offending field */
 export async function loadConfig(platform: Platform, file: string): Promise<SchedulerConfig> {
-  return configOf(await readYamlFile(file, undefined, { platform }), file);
+  return configOf(await readYamlFile(file, { platform }), file);
 }
 
 /** Like `loadConfig`, for YAML or JSON that was already read. */

@@ -7,7 +7,7 @@ import { targeting } from "./target.ts";
 
 /** Registers `triarch console`. */
 export function registerConsoleCommand(platform: Platform, program: Command): void {
-  usingS3(targeting(platform, program.command("console"), undefined, "any user's kubeconfig"))
+  usingS3(targeting(platform, program.command("console"), { kubeconfig: "any user's kubeconfig" }))
     .description("show the cluster's health, drills and backups in a browser")
     .option("--port <port>", "port on 127.0.0.1 (default: a free one)", port)
     .option("--no-open", "only print the link")

@@ -1,5 +1,5 @@
 import { Argument, Option, type Command } from "commander";
-import { defaultDoctorDataDir } from "@triarch/host-files";
+import { defaultDoctorDataDir } from "@triarch/host-files/internal";
 import { settingTable } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";

@@ -1,7 +1,7 @@
 // Options and value parsers that several command groups share.
 import { InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/base";
-import { defaultDataDir, limits } from "@triarch/host-files";
+import { defaultDataDir, limits } from "@triarch/host-files/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { releaseSignals } from "./action.ts";
 import { registerCompletionCommand } from "./completion.ts";
 import { registerConfigCommands } from "./config.ts";
@@ -18,7 +18,7 @@ import { registerVolumeCommands } from "./volume.ts";
 import { registerWalCommands } from "./wal.ts";
 
 /** The whole command tree. Building it loads no command implementation. */
-export function buildProgram({ platform = systemPlatform }: OnPlatform = {}): Command {
+export function buildProgram({ platform }: WithPlatform): Command {
   const program = new Command("triarch")
     .description("A highly available Kubernetes control plane")
     .version(platform.version)

@@ -34,7 +34,7 @@ export function registerSchedule(platform: Platform, snapshot: Command): void {
     .addOption(json())
     .action(lazy(platform, async () => (await commands()).snapshotScheduleCommand));
   const needsCluster = (command: Command): boolean => command.args.length === 0 && !("directory" in command.opts());
-  usingS3(targeting(platform, snapshot.command("list [source]"), needsCluster))
+  usingS3(targeting(platform, snapshot.command("list [source]"), { needsCluster }))
     .description("list the scheduled snapshots, newest first, and the periods that can be restored")
     .option("--directory <dir>", "directory to list (default: the schedule's)")
     .addOption(new Option("--s3-url <url>", "list s3://BUCKET/PREFIX instead").conflicts("directory"))

@@ -54,7 +54,9 @@ function registerSave(platform: Platform, snapshot: Command): void {
 function registerRestore(platform: Platform, snapshot: Command): void {
   const command = pointing(
     readingObjects(
-      targeting(platform, snapshot.command("restore <source>"), (command) => "namespace" in command.opts()),
+      targeting(platform, snapshot.command("restore <source>"), {
+        needsCluster: (command) => "namespace" in command.opts(),
+      }),
     ),
   )
     .description("restore a stopped cluster, create a new one, or restore one namespace of a running cluster")
@@ -105,7 +107,11 @@ function registerInspection(platform: Platform, snapshot: Command): void {
     .description("verify a snapshot and print its revision and size")
     .addOption(json())
     .action(lazy(platform, async () => (await files()).snapshotStatusCommand));
-  pointing(readingObjects(targeting(platform, snapshot.command("check [source]"), ({ args }) => args.length === 0)))
+  pointing(
+    readingObjects(
+      targeting(platform, snapshot.command("check [source]"), { needsCluster: ({ args }) => args.length === 0 }),
+    ),
+  )
     .description("list the rows that cannot be served, in a snapshot or in the running cluster")
     .addOption(json())
     .hook("preAction", (check) => {
@@ -119,7 +125,11 @@ function registerInspection(platform: Platform, snapshot: Command): void {
     .option("-n, --namespace <name>", "only this namespace (default: all)")
     .addOption(new Option("-o, --output <format>", "output format").choices(["json", "yaml", "name"]))
     .action(lazy(platform, async () => (await objects()).snapshotGetCommand));
-  pointing(readingObjects(targeting(platform, snapshot.command("diff <source> [other]"), needsRunningCluster)))
+  pointing(
+    readingObjects(
+      targeting(platform, snapshot.command("diff <source> [other]"), { needsCluster: needsRunningCluster }),
+    ),
+  )
     .description("compare a snapshot with another or with the running cluster; Secret values are hidden")
     .option("-n, --namespace <name>", "only this namespace")
     .option("--from-time <time>", "compare two points of the source, from this one on")

@@ -11,8 +11,10 @@ import { dataDir } from "./options.ts";
 export function targeting(
   platform: Platform,
   command: Command,
-  needsCluster: (command: Command) => boolean = () => true,
-  kubeconfig = "an administrator's kubeconfig",
+  {
+    needsCluster = () => true,
+    kubeconfig = "an administrator's kubeconfig",
+  }: { readonly needsCluster?: (command: Command) => boolean; readonly kubeconfig?: string } = {},
 ): Command {
   const description = `${kubeconfig}, to work from another machine (default: $KUBECONFIG, if there is no data directory)`;
   return command

@@ -1,5 +1,5 @@
 import { runApiServer } from "@triarch/apiserver";
-import { requireDataDirectory } from "@triarch/host-files";
+import { requireDataDirectory } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 
 export interface ApiOptions {

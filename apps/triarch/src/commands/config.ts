@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
-import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin/internal";
 import { decodeText } from "@triarch/base";
 import {
   isList,

@@ -1,5 +1,5 @@
 // `triarch certs rotate-ca`, `triarch secrets-encryption`, and `triarch kubeconfig list|revoke|renew`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import {
   describeWait,
   exportSecretsKeys,
@@ -9,7 +9,7 @@ import {
   revokeKubeconfigs,
   rotateKeys,
   type EncryptionStatus,
-} from "@triarch/admin";
+} from "@triarch/admin/internal";
 import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/host-plan";
 import { durationText, printable, printableJson, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

@@ -1,6 +1,6 @@
 // `triarch doctor`.
-import { diagnoseCluster, diagnoseHost } from "@triarch/admin";
-import { settingsFromFlags } from "@triarch/host-files";
+import { diagnoseCluster, diagnoseHost } from "@triarch/admin/internal";
+import { settingsFromFlags } from "@triarch/host-files/internal";
 import { settingNames, type HostRole } from "@triarch/host-plan";
 import { printableJson, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

@@ -1,8 +1,8 @@
-import { cleanUpNodes } from "@triarch/host";
-import { requireDataDirectory, topologyOf, startCommands } from "@triarch/host-files";
+import { cleanUpNodes } from "@triarch/host/internal";
+import { requireDataDirectory, topologyOf, startCommands } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
-import { sudoKubeconfigPath, takeDown } from "@triarch/provision";
-import { SupervisorClient } from "@triarch/supervisor";
+import { sudoKubeconfigPath, takeDown } from "@triarch/provision/internal";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { terminalProgress } from "../output/progress.ts";
 import { deleteData } from "./delete-data.ts";
 

@@ -1,5 +1,5 @@
 // `triarch drill history`, `schedule` and `unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import { readDrills, scheduleDrill, unscheduleDrill, type ScheduleRequest } from "@triarch/drill";
 import type { DrillObject, DrillRecord } from "@triarch/objects";
 import { printableJson, renderTable } from "@triarch/operation";

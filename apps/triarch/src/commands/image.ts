@@ -1,7 +1,7 @@
-import { requireDataDirectory, topologyOf } from "@triarch/host-files";
+import { requireDataDirectory, topologyOf } from "@triarch/host-files/internal";
 import { printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { importImage } from "@triarch/provision";
+import { importImage } from "@triarch/provision/internal";
 
 export async function imageImportCommand(
   platform: Platform,

@@ -1,5 +1,5 @@
 // `triarch upgrade` and `triarch host maintenance`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import {
   beginMaintenance,
   cancelUpgrade,
@@ -7,7 +7,7 @@ import {
   upgradeCluster,
   type UpgradeOptions,
   type UpgradeOutcome,
-} from "@triarch/admin";
+} from "@triarch/admin/internal";
 import { assertNever } from "@triarch/base";
 import { printable, printableJson } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
@@ -23,11 +23,12 @@ export async function upgradeCommand(platform: Platform, flags: UpgradeFlags, si
   const print = (value: object, text: string): void =>
     platform.console.log(flags.output === "json" ? printableJson(value) : printable(text));
   if (flags.cancel === true) {
-    const cancelled = await cancelUpgrade(flags, signal, { platform });
+    const cancelled = await cancelUpgrade(flags, { signal, platform });
     print({ cancelled }, cancelled ? "Cancelled. A host that is restarting finishes." : "No upgrade is in progress.");
     return 0;
   }
-  const outcome = await upgradeCluster({ ...flags, timeoutMs: flags.timeout }, terminalProgress(platform), signal, {
+  const outcome = await upgradeCluster({ ...flags, timeoutMs: flags.timeout }, terminalProgress(platform), {
+    signal,
     platform,
   });
   const snapshot = outcome.snapshot === undefined ? "" : ` The snapshot is ${outcome.snapshot}`;

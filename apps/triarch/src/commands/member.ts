@@ -1,6 +1,6 @@
 // `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
 import { stringify } from "yaml";
-import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/access";
+import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/access/internal";
 import {
   addBareMaster,
   addMember,
@@ -8,7 +8,7 @@ import {
   removeMember,
   replaceMaster,
   transferLeadership,
-} from "@triarch/admin";
+} from "@triarch/admin/internal";
 import { OperationError, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";

@@ -1,7 +1,7 @@
 // `triarch proxy`.
 import { once } from "node:events";
 import { delimiter, join } from "node:path";
-import { startProxy, type ProxyEvent } from "@triarch/admin";
+import { startProxy, type ProxyEvent } from "@triarch/admin/internal";
 import { printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

@@ -9,7 +9,7 @@ import {
   repairStore,
   type RecoveryResult,
   type RepairResult,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { terminalProgress } from "../output/progress.ts";
 
 export interface RecoverOptions {

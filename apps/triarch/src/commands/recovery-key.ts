@@ -1,12 +1,12 @@
 // `triarch recovery-key export`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import {
   exportRecoveryKey,
   recipientsLine,
   replaceExposedSecretsKey,
   type KeyReplacement,
   type RecoveryExportOptions,
-} from "@triarch/admin";
+} from "@triarch/admin/internal";
 import { messageOf, OperationError, printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";

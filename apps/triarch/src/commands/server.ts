@@ -6,7 +6,7 @@ import {
   serveHost,
   type HostFlags,
   type HostOptions,
-} from "@triarch/host";
+} from "@triarch/host/internal";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { runProgram } from "./run-program.ts";

@@ -16,7 +16,7 @@ import {
   unitName,
   type HostFlags,
   type HostOptions,
-} from "@triarch/host";
+} from "@triarch/host/internal";
 import {
   defaultHostDataDir,
   hostPaths,
@@ -24,14 +24,14 @@ import {
   mergeSettings,
   requireDataDirectory,
   settingsFromFlags,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { settingNames, settingsOf, typedSettings, type HostRole } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import { OperationError, printable, usageError } from "@triarch/operation";
-import { writePrivateFile } from "@triarch/pki";
+import { writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import { ownProgram, SupervisorClient } from "@triarch/supervisor";
-import { sentenceLogger } from "@triarch/telemetry";
+import { ownProgram, SupervisorClient } from "@triarch/supervisor/internal";
+import { sentenceLogger } from "@triarch/telemetry/internal";
 
 const journalLinesMax = 12;
 
@@ -81,7 +81,7 @@ export async function serviceInstallCommand(
     await (await enrollHost(options, { signal, logger }, { platform })).deferStart();
   }
   // The enrolment may have detected the runtime.
-  await writePrivateFile(file, await unitOf(platform, options, flags.config), 0o644, { platform });
+  await writePrivateFile(file, await unitOf(platform, options, flags.config), { mode: 0o644, platform });
   platform.console.log(`Wrote ${file}.`);
   if (!managed) return 0;
   await systemctlOn(platform)("daemon-reload");
@@ -122,7 +122,7 @@ async function startHost(
       remedy: `it keeps starting; follow it with ${follow}`,
     });
   }
-  const journal = await tryCommand("journalctl", ["-u", unit, "--since", since, "-o", "cat", "--no-pager"], undefined, {
+  const journal = await tryCommand("journalctl", ["-u", unit, "--since", since, "-o", "cat", "--no-pager"], {
     platform,
   });
   const lines = journal.stdout.trimEnd().split("\n").slice(-journalLinesMax);

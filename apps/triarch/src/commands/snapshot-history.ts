@@ -7,7 +7,7 @@ import {
   startsDeletion,
   type HistoryEntry,
   type HistoryOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { withNotes } from "../output/progress.ts";
 
 const shownFieldsMax = 4;
@@ -20,7 +20,7 @@ export async function snapshotHistoryCommand(
   options: HistoryOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
-  const entries = await objectHistory(source, { type, name }, withNotes(platform, options), signal, { platform });
+  const entries = await objectHistory(source, { type, name }, withNotes(platform, options), { signal, platform });
   if (entries.length === 0) {
     throw new OperationError("notFound", `${source} records no change of ${type} "${name}"`, {
       remedy: "check the name, the namespace and --since",

@@ -1,7 +1,7 @@
 // `triarch snapshot get`, `diff` and `check`. None of them changes anything.
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
-import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin";
+import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin/internal";
 import { OperationError, printable, printableJson, printableLines, renderTable, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import {
@@ -11,7 +11,7 @@ import {
   qualifiedName,
   resolveResource,
   type ObjectSourceOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { printableYaml } from "../output/printable-yaml.ts";
 import { withNotes } from "../output/progress.ts";
 
@@ -33,7 +33,7 @@ export async function snapshotGetCommand(
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, withNotes(platform, options), signal, { platform });
+  await using snapshot = await openObjects(file, withNotes(platform, options), { signal, platform });
   const resource = await resolveResource(snapshot, type);
   const scope = resource.namespaced && options.namespace !== undefined ? `${options.namespace}/` : "";
   const select = (key: string): boolean =>
@@ -79,7 +79,7 @@ export async function snapshotCheckCommand(
   options: SnapshotObjectOptions,
   signal?: AbortSignal,
 ): Promise<number> {
-  await using snapshot = await openObjects(file, withNotes(platform, options), signal, { platform });
+  await using snapshot = await openObjects(file, withNotes(platform, options), { signal, platform });
   const unreadable = [];
   let objects = 0;
   for await (const { key, decode } of snapshot.rows()) {
@@ -117,13 +117,14 @@ export async function snapshotDiffCommand(
   if (hasTwoPoints && other !== undefined)
     throw usageError("--from-time and --from-revision compare within one source");
   const from = withNotes(platform, { ...options, toTime: fromTime, toRevision: fromRevision, latest: false });
-  await using before = await openObjects(file, hasTwoPoints ? from : withNotes(platform, options), signal, {
+  await using before = await openObjects(file, hasTwoPoints ? from : withNotes(platform, options), {
+    signal,
     platform,
   });
   const to = withNotes(platform, { ...options, latest: options.latest === true || !namesPoint(options) });
   await using after = await (hasTwoPoints
-    ? openObjects(file, to, signal, { platform })
-    : openObjects(other, from, signal, { platform }));
+    ? openObjects(file, to, { signal, platform })
+    : openObjects(other, from, { signal, platform }));
   const differences = await snapshotDifferences({ before, after }, options);
   platform.console.log(
     options.output === "json"

@@ -6,8 +6,8 @@ import {
   type ScheduleOptions,
   type ScheduleReport,
   type SnapshotListOptions,
-} from "@triarch/admin";
-import { historyOfSeries, nextDueMs, type SnapshotSchedule } from "@triarch/archive";
+} from "@triarch/admin/internal";
+import { historyOfSeries, nextDueMs, type SnapshotSchedule } from "@triarch/archive/internal";
 import {
   bytesText,
   durationText,
@@ -32,7 +32,7 @@ export async function snapshotScheduleCommand(
 ): Promise<number> {
   // A script that reads JSON may take any line on standard error for a warning.
   const progress = { ...terminalProgress(platform), ...(options.output === "json" && { step: silentStep }) };
-  const report = await scheduleSnapshots(options, progress, signal, { platform });
+  const report = await scheduleSnapshots(options, progress, { signal, platform });
   platform.console.log(options.output === "json" ? printableJson(report) : renderSchedule(platform, report));
   return 0;
 }

@@ -1,7 +1,7 @@
 // `triarch snapshot save`, `export`, `status`, `restore` and `keygen`.
 import { dirname } from "node:path";
-import { generateAgeKey, syncPath } from "@triarch/backup";
-import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin";
+import { generateAgeKey, syncPath } from "@triarch/backup/internal";
+import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin/internal";
 import { bytesText, OperationError, printable, renderTable, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import {
@@ -11,7 +11,7 @@ import {
   type ClusterRestoreOptions,
   type ObjectOutcome,
   type SourceOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { terminalProgress, withNotes } from "../output/progress.ts";
 
 export async function snapshotSaveCommand(
@@ -23,7 +23,7 @@ export async function snapshotSaveCommand(
   printSaved(
     platform,
     destination,
-    await saveSnapshot(destination, options, terminalProgress(platform), signal, { platform }),
+    await saveSnapshot(destination, options, terminalProgress(platform), { signal, platform }),
   );
   return 0;
 }
@@ -38,7 +38,8 @@ export async function snapshotExportCommand(
   printSaved(
     platform,
     destination,
-    await exportSnapshot({ source, destination }, withNotes(platform, options), terminalProgress(platform), signal, {
+    await exportSnapshot({ source, destination }, withNotes(platform, options), terminalProgress(platform), {
+      signal,
       platform,
     }),
   );
@@ -61,7 +62,7 @@ export async function snapshotStatusCommand(
   options: SourceOptions & { readonly output?: "json" },
   signal?: AbortSignal,
 ): Promise<number> {
-  const status = await verifySnapshotFile(file, withNotes(platform, options), signal, { platform });
+  const status = await verifySnapshotFile(file, withNotes(platform, options), { signal, platform });
   const row = [status.hash, String(status.revision), String(status.totalKeys), bytesText(status.totalSizeBytes)];
   platform.console.log(
     options.output === "json"
@@ -87,7 +88,8 @@ export async function snapshotRestoreCommand(
   try {
     if (namespace !== undefined) {
       const print = ({ label, outcome }: ObjectOutcome): void => platform.console.log(printable(`${label} ${outcome}`));
-      const { failed } = await restoreNamespace(file, withNotes(platform, { ...options, namespace }), print, signal, {
+      const { failed } = await restoreNamespace(file, withNotes(platform, { ...options, namespace }), print, {
+        signal,
         platform,
       });
       if (failed > 0)
@@ -97,13 +99,10 @@ export async function snapshotRestoreCommand(
     if (options.dryRun === true)
       throw usageError("--dry-run needs --namespace", "`triarch snapshot check` validates a whole snapshot");
     platform.console.log(
-      await restoreCluster(
-        file,
-        { ...withNotes(platform, options), validateFile },
-        terminalProgress(platform),
+      await restoreCluster(file, { ...withNotes(platform, options), validateFile }, terminalProgress(platform), {
         signal,
-        { platform },
-      ),
+        platform,
+      }),
     );
     return 0;
   } catch (error) {

@@ -1,6 +1,12 @@
 import colours from "picocolors";
-import { openCluster, readingFrom, type ClusterTarget } from "@triarch/access";
-import { readForecastSummary, recipientsLine, snapshotLine, statusReader, type ClusterStatus } from "@triarch/admin";
+import { openCluster, readingFrom, type ClusterTarget } from "@triarch/access/internal";
+import {
+  readForecastSummary,
+  recipientsLine,
+  snapshotLine,
+  statusReader,
+  type ClusterStatus,
+} from "@triarch/admin/internal";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

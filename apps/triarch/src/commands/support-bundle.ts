@@ -1,5 +1,5 @@
 // `triarch support-bundle`.
-import { writeSupportBundle } from "@triarch/admin";
+import { writeSupportBundle } from "@triarch/admin/internal";
 import { printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

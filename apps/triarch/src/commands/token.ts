@@ -1,5 +1,5 @@
 // `triarch token`.
-import { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "@triarch/admin";
+import { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "@triarch/admin/internal";
 import { printableJson, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import colours from "picocolors";
-import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files";
+import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files/internal";
 import { settingsOf } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import {
@@ -8,7 +8,7 @@ import {
   startLocalCluster,
   type LocalClusterOptions,
   type RunningCluster,
-} from "@triarch/provision";
+} from "@triarch/provision/internal";
 import { terminalProgress } from "../output/progress.ts";
 
 export interface UpOptions extends Omit<LocalClusterOptions, "settings" | "logLevel"> {

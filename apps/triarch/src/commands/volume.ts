@@ -1,6 +1,6 @@
 // `triarch volume accept-empty`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
-import { acceptEmptyVolume } from "@triarch/admin";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { acceptEmptyVolume } from "@triarch/admin/internal";
 import { printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

@@ -6,10 +6,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { Node, ServiceAccount } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { type ClusterAccess, createKubeClient, renderKubeconfig, resourceRefs } from "@triarch/client";
-import type { MasterOptions } from "@triarch/kube-apiserver";
-import { ensureCa, ensureCertificate } from "@triarch/pki";
-import { programCommand } from "@triarch/supervisor";
+import { type ClusterAccess, createKubeClient, renderKubeconfig, resourceRefs } from "@triarch/client/internal";
+import type { MasterOptions } from "@triarch/kube-apiserver/internal";
+import { ensureCa, ensureCertificate } from "@triarch/pki/internal";
+import { systemPlatform } from "@triarch/platform";
+import { programCommand } from "@triarch/supervisor/internal";
 import { loopback } from "./port-block.ts";
 
 const readyTimeoutMs = 60_000;
@@ -101,11 +102,22 @@ function componentsOf(folder: string, kubeletPorts: readonly number[]): readonly
 
 async function issueKubeletCertificates(folder: string): Promise<MasterOptions["kubeletClient"]> {
   const validity = { nowMs: Date.now(), validityDays: 365 };
-  const ca = await ensureCa(folder, "ca", { commonName: "kubelets of a test", ...validity });
+  const ca = await ensureCa(
+    folder,
+    "ca",
+    { commonName: "kubelets of a test", ...validity },
+    { platform: systemPlatform },
+  );
   const serving = { commonName: "kubelet", ipAddresses: [loopback], usages: ["server"] } as const;
-  await ensureCertificate(folder, "kubelet", ca, { ...serving, ...validity });
+  await ensureCertificate(folder, "kubelet", ca, { ...serving, ...validity }, { platform: systemPlatform });
   const client = { commonName: "kube-apiserver", organizations: ["system:masters"], usages: ["client"] } as const;
-  const pair = await ensureCertificate(folder, "kubelet-client", ca, { ...client, ...validity });
+  const pair = await ensureCertificate(
+    folder,
+    "kubelet-client",
+    ca,
+    { ...client, ...validity },
+    { platform: systemPlatform },
+  );
   return { ...pair, caPem: ca.certificatePem };
 }
 
@@ -120,7 +132,10 @@ function startThread(component: Component, kubeconfig: string, onExit: (error: E
 }
 
 async function waitUntilReady(access: ClusterAccess, nodeCount: number, signal: AbortSignal): Promise<void> {
-  const client = createKubeClient({ access, clock: systemClock, rng: seededRng(1), userAgent: "triarch-testing" });
+  const client = createKubeClient(
+    { access, clock: systemClock, rng: seededRng(1), userAgent: "triarch-testing" },
+    { platform: systemPlatform },
+  );
   const isSchedulable = ({ spec, status }: Node): boolean =>
     status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true &&
     spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready") !== true;

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { startApiServer } from "@triarch/apiserver";
-import type { MasterOptions } from "@triarch/kube-apiserver";
+import type { MasterOptions } from "@triarch/kube-apiserver/internal";
 import type { Features } from "./features.ts";
 import type { InjectedFault } from "./index.ts";
 import { optionsOf, type ServerSource } from "./server-source.ts";

@@ -1,7 +1,7 @@
 // The one port that a test knows. It passes each connection to a server, and breaks it when that server dies.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import type { ListenAddress } from "@triarch/kube-apiserver";
+import type { ListenAddress } from "@triarch/kube-apiserver/internal";
 import { loopback } from "./port-block.ts";
 
 const connectionsMax = 4_096;

@@ -1,5 +1,5 @@
 // A server's options as plain data, which can be sent to another process.
-import { KubeFlags, type MasterOptions, readServerFlags } from "@triarch/kube-apiserver";
+import { KubeFlags, type MasterOptions, readServerFlags } from "@triarch/kube-apiserver/internal";
 import { systemPlatform } from "@triarch/platform";
 
 /** Flags are read again by each server, because an audit policy becomes a function. */

@@ -1,7 +1,7 @@
 // Servers and components on private ports, behind a front that opens the test's port when all are ready.
 import { startApiServer } from "@triarch/apiserver";
 import { assertDefined } from "@triarch/base";
-import type { MasterOptions } from "@triarch/kube-apiserver";
+import type { MasterOptions } from "@triarch/kube-apiserver/internal";
 import { prepareComponents } from "./components.ts";
 import type { ControlPlane, ControlPlaneOptions } from "./control-plane.ts";
 import { FaultInjector } from "./faults/fault-injector.ts";

@@ -5,7 +5,7 @@ import { connectionFailureText } from "@triarch/base";
 import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { isHealthy, type Master } from "./balancer.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { HttpResponse } from "./exchange.ts";

@@ -1,21 +1,11 @@
-export { Balancer } from "./balancer.ts";
-export type { Master } from "./balancer.ts";
-export { createEventRecorder } from "./event-recorder.ts";
-export type { EventRecorder } from "./event-recorder.ts";
-export { createKubeClient, kubeClientFromFile } from "./kube-client.ts";
-export type { BalancedKubeClient, KubeClientOptions } from "./kube-client.ts";
-export { loadKubeconfig, parseKubeconfig, readKubeconfig, renderKubeconfig } from "./kubeconfig.ts";
-export type { ClusterAccess, ExecPlugin, Impersonation } from "./cluster-access.ts";
-export type { ProbeResult } from "./health-monitor.ts";
-export type { ClientObserver } from "./http-client.ts";
-export { startKubeconfigRelay } from "./kubeconfig-relay.ts";
-export type { KubeconfigRelay } from "./kubeconfig-relay.ts";
-export { startRelay } from "./relay.ts";
-export type { Relay, RelayOptions, ReloadableRelay } from "./relay.ts";
-export { apiVersionOf, resourcePath, resourceRefs } from "./resource-refs.ts";
-export { ApiError, TransportError } from "./types.ts";
-export type * from "./types.ts";
-export { ensureServiceAccount, serviceAccountToken } from "./service-account-token.ts";
-export type { ServiceAccountKey, TokenSource } from "./service-account-token.ts";
-export type { FinalResponse, HttpRequest, MasterEvent } from "./http-client.ts";
-export { typedClient, type Requests } from "./typed-client.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export {
+  createKubeClient,
+  kubeClientFromFile,
+  loadKubeconfig,
+  parseKubeconfig,
+  readKubeconfig,
+  startKubeconfigRelay,
+  startRelay,
+} from "./compat/platform.ts";

@@ -1,4 +1,4 @@
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { HttpClient, type HttpClientOptions, type MasterEvent } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import type { TokenSource } from "./service-account-token.ts";
@@ -30,7 +30,7 @@ export interface BalancedKubeClient extends KubeClient {
 export async function kubeClientFromFile(
   file: string,
   options: Omit<KubeClientOptions, "access">,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<BalancedKubeClient> {
   const kubeconfig = new KubeconfigFile(platform, file);
   const http = new HttpClient(platform, { ...options, access: await kubeconfig.load() });
@@ -45,10 +45,7 @@ export async function kubeClientFromFile(
 }
 
 /** A client with fixed credentials. */
-export function createKubeClient(
-  options: KubeClientOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): BalancedKubeClient {
+export function createKubeClient(options: KubeClientOptions, { platform }: WithPlatform): BalancedKubeClient {
   return balancedClient(platform, new HttpClient(platform, options), options);
 }
 

@@ -1,7 +1,7 @@
 // A relay to the masters of a kubeconfig file, which it follows.
 import { seededRng } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { WithPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { startRelay, type ReloadableRelay } from "./relay.ts";
@@ -25,7 +25,7 @@ export async function startKubeconfigRelay(
     readonly backendsOf?: (access: ClusterAccess) => readonly string[];
     readonly onChange?: (url: string, healthy: boolean) => void;
   },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<KubeconfigRelay> {
   const { host, port, logger, onChange, backendsOf = ({ servers }) => servers } = options;
   const file = new KubeconfigFile(platform, options.kubeconfigFile);

@@ -2,22 +2,18 @@
 import { dirname, resolve } from "node:path";
 import { stringify } from "yaml";
 import { decodeText } from "@triarch/base";
-import { parseYaml } from "@triarch/config-file";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { parseYaml } from "@triarch/config-file/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { accessOf, entryNamed, fail, fieldsOf, serversExtension, stringOf, type Fields } from "./kubeconfig-entries.ts";
 
 /** Reads the current context of a file. @throws Error that names the file and the field */
-export function loadKubeconfig(file: string, { platform = systemPlatform }: OnPlatform = {}): Promise<ClusterAccess> {
+export function loadKubeconfig(file: string, { platform }: WithPlatform): Promise<ClusterAccess> {
   return readKubeconfig(file, () => undefined, { platform });
 }
 
 /** Like `loadKubeconfig`, for content that was already read. Paths inside are relative to `file`. */
-export function parseKubeconfig(
-  text: string,
-  file: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<ClusterAccess> {
+export function parseKubeconfig(text: string, file: string, { platform }: WithPlatform): Promise<ClusterAccess> {
   return interpret(platform, text, file, () => undefined);
 }
 
@@ -25,7 +21,7 @@ export function parseKubeconfig(
 export async function readKubeconfig(
   file: string,
   beforeRead: (path: string) => void,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterAccess> {
   beforeRead(file);
   return interpret(platform, await platform.files.readFile(file), file, beforeRead);

@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import type { Clock, Rng } from "@triarch/base";
-import { limitConnections } from "@triarch/listener";
-import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
+import { limitConnections } from "@triarch/listener/internal";
+import type { Platform, PlatformTimer, WithPlatform } from "@triarch/platform";
 import { isHealthy, type Master } from "./balancer.ts";
 import { HealthMonitor, type ProbeResult } from "./health-monitor.ts";
 import type { Subscribe } from "./heartbeats.ts";
@@ -54,10 +54,7 @@ export interface ReloadableRelay extends Relay {
 }
 
 /** @throws Error with `code` EADDRINUSE when the port is taken */
-export async function startRelay(
-  options: RelayOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<ReloadableRelay> {
+export async function startRelay(options: RelayOptions, { platform }: WithPlatform): Promise<ReloadableRelay> {
   const monitor = new HealthMonitor(platform, options.backends, { ...options, clock: options.clock ?? platform.clock });
   const { balancer } = monitor;
   const clients = new Set<Socket>();

@@ -1,5 +1,5 @@
-import type { BalancedKubeClient, ClientObserver } from "@triarch/client";
-import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry";
+import type { BalancedKubeClient, ClientObserver } from "@triarch/client/internal";
+import { Counter, Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
 
 /** The metrics of a component's API clients, under client-go's names where it has them. */
 export function clientMetrics(registry: Registry, clients: readonly BalancedKubeClient[]): ClientObserver {

@@ -2,8 +2,8 @@
 import { Command, CommanderError } from "commander";
 import { kubernetesVersion } from "@triarch/apimachinery";
 import { seededRng, type Clock, type Rng } from "@triarch/base";
-import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { type BalancedKubeClient, kubeClientFromFile, type KubeClientOptions } from "@triarch/client/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import {
   createLogger,
   createRegistry,
@@ -15,7 +15,7 @@ import {
   type HealthCheck,
   type Logger,
   type Registry,
-} from "@triarch/telemetry";
+} from "@triarch/telemetry/internal";
 import { clientMetrics } from "./client-metrics.ts";
 import { logLevelFlag, portFlag } from "./flags.ts";
 import { listenForMetrics, secureListening, type SecureMetricsFlags } from "./secure-metrics.ts";
@@ -55,7 +55,7 @@ export interface Component {
 /** A command with `--health-port` and `--log-level`, to which the program adds its own flags. */
 export function componentCommand(
   program: { name: string; description: string; healthPort: number },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Command {
   return new Command(program.name)
     .description(program.description)
@@ -69,7 +69,7 @@ export function componentCommand(
 export async function runComponent<Flags extends ComponentFlags>(
   command: Command,
   program: (flags: Flags, component: Component) => Promise<void>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   const stop = new AbortController();
   platform.process.once("SIGTERM", () => stop.abort()).once("SIGINT", () => stop.abort());
@@ -118,7 +118,7 @@ function createComponent(
   const clients: BalancedKubeClient[] = [];
   const observer = clientMetrics(registry, clients);
   let readiness: readonly HealthCheck[] = [];
-  serveLiveness({ readyz: () => readiness }, { platform });
+  serveLiveness({ readyz: () => readiness, platform });
   return {
     platform: platform,
     name,

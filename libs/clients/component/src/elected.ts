@@ -1,8 +1,8 @@
 // Leader election for a component program, with Kubernetes' flags and defaults.
 import { Option, type Command } from "commander";
-import type { BalancedKubeClient } from "@triarch/client";
-import { runLeaderElection, type Fencing } from "@triarch/leader-election";
-import { Gauge } from "@triarch/telemetry";
+import type { BalancedKubeClient } from "@triarch/client/internal";
+import { runLeaderElection, type Fencing } from "@triarch/leader-election/internal";
+import { Gauge } from "@triarch/telemetry/internal";
 import type { Component } from "./component.ts";
 import { booleanFlag, durationFlag } from "./flags.ts";
 import { Standby, type KeptCache } from "./standby.ts";

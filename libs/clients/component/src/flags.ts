@@ -1,7 +1,7 @@
 // Parsers of flag values, for commander. A rejected value is a usage error (exit code 2).
 import { InvalidArgumentError } from "commander";
 import { parseDurationMs } from "@triarch/base";
-import { parseLogLevels } from "@triarch/telemetry";
+import { parseLogLevels } from "@triarch/telemetry/internal";
 
 /** A TCP port; 0 selects a free one. */
 export function portFlag(value: string): number {

@@ -2,13 +2,13 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { delegatedAuth, type DelegatedAuth } from "@triarch/auth";
+import { delegatedAuth, type DelegatedAuth } from "@triarch/auth/internal";
 import { utf8Text, type Clock } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
-import { limitConnections } from "@triarch/listener";
-import { watchKeyPair, type KeyPairPaths } from "@triarch/pki";
+import type { KubeClient } from "@triarch/client/internal";
+import { limitConnections } from "@triarch/listener/internal";
+import { watchKeyPair, type KeyPairPaths } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 const connectionsMax = 256;
 /** The time that a client has for its TLS handshake, and again for each whole request. */

@@ -1,12 +1,3 @@
-export { createInformer } from "./informer.ts";
-export type { InformerOptions } from "./informer.ts";
-export { Indexer, objectKey, splitKey } from "./indexer.ts";
-export type { IndexFunction } from "./indexer.ts";
-export type { CacheSource } from "./listing.ts";
-export { StandbyCache } from "./standby-cache.ts";
-export { namespaceIndex } from "./types.ts";
-export type * from "./types.ts";
-export { createWorkQueue, runWorkers } from "./workqueue.ts";
-export type { WorkQueueOptions } from "./workqueue.ts";
-export { workQueueMetrics } from "@triarch/telemetry";
-export type { WorkQueueMetrics } from "@triarch/telemetry";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { createInformer, createWorkQueue } from "./compat/platform.ts";

@@ -1,4 +1,4 @@
-import type { KubeObject } from "@triarch/client";
+import type { KubeObject } from "@triarch/client/internal";
 import { namespaceIndex, type Lister } from "./types.ts";
 
 /** Returns the values under which an object is listed in one index. */

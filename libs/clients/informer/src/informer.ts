@@ -2,9 +2,9 @@
 // last revision seen, on any master. If that revision is unusable, the informer relists and emits the difference.
 import { isDeepStrictEqual } from "node:util";
 import { type Clock, nextBackoffMs, type Rng, type Timers } from "@triarch/base";
-import { ApiError, type KubeClient, type KubeObject, type WatchEvent } from "@triarch/client";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import { ApiError, type KubeClient, type KubeObject, type WatchEvent } from "@triarch/client/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import { Indexer, objectKey, type IndexFunction } from "./indexer.ts";
 import { listAll, type CacheSource } from "./listing.ts";
 import { resumeDelayMs } from "./resume-delay.ts";
@@ -35,7 +35,7 @@ export interface InformerOptions<T extends KubeObject> extends CacheSource<T> {
 
 export function createInformer<T extends KubeObject>(
   options: InformerOptions<T>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): SharedInformer<T> {
   return new ReflectedInformer(platform, options);
 }

@@ -1,6 +1,6 @@
 // All selected objects of one resource at one revision, and the two ways to obtain them.
 import { caughtUpAnnotation } from "@triarch/apimachinery";
-import type { KubeClient, KubeObject, ListOptions, ObjectList, ResourceRef } from "@triarch/client";
+import type { KubeClient, KubeObject, ListOptions, ObjectList, ResourceRef } from "@triarch/client/internal";
 import { objectKey } from "./indexer.ts";
 
 /** Objects per page of the list. */

@@ -1,8 +1,8 @@
 // The objects that a standby keeps, so that as the leader it loads only what has changed. It holds no watch open: it asks
 // for the changes now and then, which costs nothing in between.
 import { messageOf, type Timers } from "@triarch/base";
-import type { KubeClient, KubeObject } from "@triarch/client";
-import type { Logger } from "@triarch/telemetry";
+import type { KubeClient, KubeObject } from "@triarch/client/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { catchUp, catchUpSeconds, listAll, type CacheSource, type Listing } from "./listing.ts";
 
 /** The interval after a refresh that found changes. Each one that finds none doubles it. */

@@ -1,4 +1,4 @@
-import type { KubeObject } from "@triarch/client";
+import type { KubeObject } from "@triarch/client/internal";
 
 export type InformerEvent<T> =
   | { readonly type: "added"; readonly object: T }

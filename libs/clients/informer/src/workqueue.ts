@@ -1,6 +1,6 @@
 import { backoffDelayMs, type Clock, type Timer, type Timers } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { WorkQueueMetrics } from "@triarch/telemetry";
+import type { WithPlatform } from "@triarch/platform";
+import type { WorkQueueMetrics } from "@triarch/telemetry/internal";
 import type { WorkQueue } from "./types.ts";
 
 /** Back-off of `addRateLimited`: doubling per failure of the key. */
@@ -23,10 +23,7 @@ export interface WorkQueueOptions {
  * Invariants: a key is queued at most once, is never processed by two workers at a time, and is queued again if it is
  * added while being processed. The queue has no limit of its own: the number of objects bounds the number of keys.
  */
-export function createWorkQueue(
-  options: WorkQueueOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
-): WorkQueue {
+export function createWorkQueue({ platform, ...options }: WithPlatform & WorkQueueOptions): WorkQueue {
   const { clock = platform.clock, metrics } = options;
   // Both map a key to the time at which it entered that state.
   const waiting = new Map<string, number>();

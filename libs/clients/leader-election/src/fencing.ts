@@ -1,7 +1,7 @@
 // Early takeover from a holder whose server is lost. The fence makes it safe at any moment: once the Lease has another
 // holder, no write of the former one is committed. The timings here only avoid deposing a holder that still works.
 import type { Lease } from "@triarch/apimachinery";
-import type { BalancedKubeClient, KubeClient } from "@triarch/client";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client/internal";
 
 /**
  * A standby takes over when the holder's server is lost, and its own reads have found the Lease unchanged for this long.

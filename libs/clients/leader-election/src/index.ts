@@ -1,3 +1,3 @@
-export { leaderElectionDefaults, runLeaderElection } from "./leader-election.ts";
-export type { LeaderElectionOptions } from "./leader-election.ts";
-export type { Fencing } from "./fencing.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { runLeaderElection } from "./compat/platform.ts";

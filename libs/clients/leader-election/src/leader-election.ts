@@ -2,9 +2,9 @@
 // when this process has not seen it change for its duration, by this process's own monotonic clock.
 import type { Lease } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import { alertPeriodMs, type Fencing } from "./fencing.ts";
 import { LeaseRecord } from "./lease-record.ts";
 
@@ -57,7 +57,7 @@ export interface LeaderElectionOptions {
 export async function runLeaderElection(
   options: LeaderElectionOptions,
   stop: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<"stopped" | "lost"> {
   const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = timingsOf(options);
   const record = new LeaseRecord(platform, {

@@ -1,5 +1,5 @@
 import { formatFencingToken, type Lease } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { Platform } from "@triarch/platform";
 import {
   alertAfterReturnMs,

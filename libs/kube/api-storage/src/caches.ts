@@ -1,5 +1,5 @@
 // Holds the dependencies of all storage operations, and one lazily started watch cache per storage prefix.
-import { StoreError, type StoreClient, type StoreKeyValue } from "@triarch/etcd-server";
+import { StoreError, type StoreClient, type StoreKeyValue } from "@triarch/etcd-server/internal";
 import { assertDefined, type Clock } from "@triarch/base";
 import { StorageError } from "./errors.ts";
 import { eventRingLimits, type EventRingLimits } from "./event-ring.ts";

@@ -1,7 +1,7 @@
 // An internal watch for the server itself. It delivers every existing object and then every change until it is closed.
 import type { ResourceInfo } from "@triarch/api";
-import { systemPlatform, type OnPlatform, type PlatformTimer } from "@triarch/platform";
-import type { ResourceStore, WatchEvent, WatchSubscription } from "./index.ts";
+import type { PlatformTimer, WithPlatform } from "@triarch/platform";
+import type { ResourceStore, WatchEvent, WatchSubscription } from "./internal.ts";
 import { isCorruptRow } from "./readable.ts";
 
 export interface ResourceFollower {
@@ -16,7 +16,7 @@ export function followResource(
   store: ResourceStore,
   resource: ResourceInfo,
   onEvent: (event: WatchEvent & { readonly kind: "object" }) => void,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): ResourceFollower {
   let isClosed = false;
   let timer: PlatformTimer | undefined;

@@ -1,16 +1,3 @@
-export { watchBufferEventsMax } from "./client-watch.ts";
-export { StorageError } from "./errors.ts";
-export type { StorageFailure } from "./errors.ts";
-export { storeKey } from "./keys.ts";
-export { eventTtlSeconds, openResourceStore } from "./resource-store.ts";
-export type { ResourceStoreOptions } from "./resource-store.ts";
-export { parseMetadata } from "./stored-form.ts";
-export type { DecodeForeign } from "./stored-form.ts";
-export type { FieldsOf } from "./stored-object.ts";
-export { systemTimers } from "./timers.ts";
-export type { Timers } from "./timers.ts";
-export type * from "./types.ts";
-export { updateAttemptsMax } from "./writes.ts";
-export { followResource, type ResourceFollower } from "./follow-resource.ts";
-export { isCorruptRow, isReadable } from "./readable.ts";
-export { isSameObject, PreparedObject, storedValues, type EncodeForeign } from "./stored-values.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { followResource, openResourceStore, systemTimers } from "./compat/platform.ts";

@@ -1,5 +1,5 @@
 // Reads the whole state of one resource from this member's store, page by page, at one revision.
-import type { StoreClient, StoreRange } from "@triarch/etcd-server";
+import type { StoreClient, StoreRange } from "@triarch/etcd-server/internal";
 import { keyPrefix, objectKey } from "./keys.ts";
 import { OrderedObjects } from "./ordered-objects.ts";
 import type { ResourceForm } from "./stored-object.ts";

@@ -1,8 +1,8 @@
 // Wires the caches, writes, lists and watches into a `ResourceStore`. See types.ts for its contract.
 import type { Clock } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
-import type { StoreClient } from "@triarch/etcd-server";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { Caches } from "./caches.ts";
 import { watchBufferEventsMax } from "./client-watch.ts";
 import { StorageError } from "./errors.ts";
@@ -61,10 +61,7 @@ export interface ResourceStoreOptions {
   readonly watchBufferEventsMax?: number;
 }
 
-export function openResourceStore(
-  options: ResourceStoreOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): ResourceStore {
+export function openResourceStore(options: ResourceStoreOptions, { platform }: WithPlatform): ResourceStore {
   return new CachedResourceStore(platform, options);
 }
 

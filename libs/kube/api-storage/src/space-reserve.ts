@@ -1,7 +1,7 @@
 // Which writes may exceed the store's quota. Freeing space takes writes too: an object is marked before it is deleted,
 // finalizers are removed, and the controllers that do so hold Leases. The store bounds each reserve.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { SpaceReserve } from "@triarch/etcd-server";
+import type { SpaceReserve } from "@triarch/etcd-server/internal";
 import type { StoredResource } from "./types.ts";
 
 const controlLeaseNamespaces: ReadonlySet<unknown> = new Set(["kube-system", "kube-node-lease"]);

@@ -2,7 +2,7 @@
 // "noLeader", where nothing was proposed, and never after an unknown outcome. A read is retried after any failure that
 // an election or a store reload can cause.
 import { assertNever, type Clock } from "@triarch/base";
-import { StoreError, type StoreFailure } from "@triarch/etcd-server";
+import { StoreError, type StoreFailure } from "@triarch/etcd-server/internal";
 import { StorageError, type StorageFailure } from "./errors.ts";
 import { pause, type Timers } from "./timers.ts";
 

@@ -1,4 +1,4 @@
-import { systemPlatform, type Platform } from "@triarch/platform";
+import type { Platform } from "@triarch/platform";
 
 /** Timers are injected so that tests control time. Each method returns a function that cancels the call. */
 export interface Timers {
@@ -19,8 +19,6 @@ export function timersOf(platform: Platform): Timers {
     },
   };
 }
-
-export const systemTimers = timersOf(systemPlatform);
 
 /** Resolves true after `delayMs`, or false at once when the signal aborts. */
 export function pause(timers: Timers, delayMs: number, signal: AbortSignal): Promise<boolean> {

@@ -5,7 +5,7 @@
 // I3: A watcher gets every change after its start, or ends with "expired" if the store has compacted changes that the
 //     cache has not seen.
 import { assert, type Clock, nextBackoffMs } from "@triarch/base";
-import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server";
+import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server/internal";
 import type { ClientWatch } from "./client-watch.ts";
 import { StorageError } from "./errors.ts";
 import { EventRing, type EventRingLimits } from "./event-ring.ts";

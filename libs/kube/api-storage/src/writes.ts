@@ -2,7 +2,7 @@
 // An update starts from the cached object, which is free and usually current. It reports an error or a no-op only after
 // it has confirmed that the object it decided on was fresh.
 import type { JsonObject } from "@triarch/apimachinery";
-import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server";
+import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server/internal";
 import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
 import { writeFenced } from "./fence.ts";

@@ -1,16 +1,3 @@
-export {
-  readConfig,
-  readServerFlags,
-  serveApi,
-  startMaster,
-  validateSettingFile,
-  writeStandaloneKubeconfig,
-} from "./on-demand.ts";
-export type { MasterOptions, RunningMaster } from "./server/master.ts";
-export type { StandaloneOptions } from "./server/standalone.ts";
-export { KubeFlags } from "./kube-flags/flags.ts";
-export type { FaultableWrite, FaultSource, WriteFault } from "./request/fault-source.ts";
-export { adminToken, standaloneFiles, standaloneMaster } from "./server/standalone.ts";
-export { runStoreThread } from "./server/store-thread.ts";
-export type { ListenAddress } from "./transport/listeners.ts";
-export { UsageError } from "./usage-error.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { standaloneMaster } from "./compat/platform.ts";

@@ -1,7 +1,7 @@
 // Kubernetes bootstrap tokens: `ID.SECRET`, stored as the Secret `bootstrap-token-ID` in kube-system.
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Clock } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { invalidTokenText, type TokenVerifier } from "./authenticate.ts";
 import type { UserInfo } from "./user.ts";
 
@@ -25,7 +25,7 @@ export interface BootstrapSecret {
 }
 
 /** Creates a random token. */
-export function generateBootstrapToken({ platform = systemPlatform }: OnPlatform<"random"> = {}): BootstrapToken {
+export function generateBootstrapToken({ platform }: WithPlatform<"random">): BootstrapToken {
   const random = (length: number): string =>
     Array.from({ length }, () => platform.random.int(36).toString(36)).join("");
   const [id, secret] = [random(6), random(16)];

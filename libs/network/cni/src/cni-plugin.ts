@@ -1,6 +1,7 @@
 // Runs a CNI plugin, which reads its command from the environment and its configuration from standard input, and prints
 // a JSON result. Source: CNI specification 1.0.0, sections 2 and 5.
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { findPlugin } from "./plugin-dirs.ts";
 
 export const cniVersion = "0.4.0";
@@ -54,7 +55,7 @@ export async function runCniPlugin(
       .map(([key, value]) => `${key}=${value}`)
       .join(";"),
   };
-  const result = await tryCommand(file, [], { input: JSON.stringify(config), env });
+  const result = await tryCommand(file, [], { input: JSON.stringify(config), env, platform: systemPlatform });
   const output = parse(result.stdout);
   if (result.exitCode !== 0) {
     const detail = output as { readonly code?: number; readonly msg?: string; readonly details?: string } | undefined;

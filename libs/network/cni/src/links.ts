@@ -1,5 +1,6 @@
 // The interfaces of the current network namespace.
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 
 /** Bytes that VXLAN over IPv4 adds to a packet. */
 const vxlanOverheadBytes = 50;
@@ -22,7 +23,7 @@ interface ReportedLink {
 
 /** Runs `ip -json ARGS` and returns its rows. */
 export async function queryIp<Row>(...args: readonly string[]): Promise<readonly Row[]> {
-  return JSON.parse((await runCommand("ip", ["-json", ...args])).trim() || "[]") as Row[];
+  return JSON.parse((await runCommand("ip", ["-json", ...args], { platform: systemPlatform })).trim() || "[]") as Row[];
 }
 
 /** Every interface with its addresses. */

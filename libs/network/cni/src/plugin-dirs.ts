@@ -1,11 +1,12 @@
 // The folders that CNI plugins are searched in. A distribution's and a provider's plugins are in different ones.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cniPluginDirs, findCniPluginDir } from "@triarch/machine";
+import { cniPluginDirs, findCniPluginDir } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 
 /** The folder with the bridge plugin comes first, so that the standard plugins are of one release. */
 export function defaultPluginDirs(): readonly string[] {
-  return [...new Set([findCniPluginDir(), ...cniPluginDirs])];
+  return [...new Set([findCniPluginDir({ platform: systemPlatform }), ...cniPluginDirs])];
 }
 
 /** @param list folders, separated by commas */

@@ -1,6 +1,7 @@
 // Applies a routing plan with `ip` and `bridge`, changing only what differs from the kernel's state.
-import { runCommand, tryCommand } from "@triarch/machine";
+import { runCommand, tryCommand } from "@triarch/machine/internal";
 import type { IpFamily } from "@triarch/apimachinery";
+import { systemPlatform } from "@triarch/platform";
 import { listLinks, queryIp, type Link } from "./links.ts";
 import {
   planRouting,
@@ -84,7 +85,9 @@ async function syncTunnelPeers({ peers }: Tunnel, families: readonly IpFamily[])
     "nud",
     "permanent",
   );
-  const entries = (await runCommand("bridge", ["fdb", "show", "dev", tunnelName])).matchAll(/^(\S+) dst (\S+)/gm);
+  const entries = (
+    await runCommand("bridge", ["fdb", "show", "dev", tunnelName], { platform: systemPlatform })
+  ).matchAll(/^(\S+) dst (\S+)/gm);
   const neighbourEdits = difference(
     "neigh",
     neighbours.map(({ dst, lladdr }) => neighbour(dst, lladdr)),
@@ -114,6 +117,7 @@ async function batch(program: "ip" | "bridge", commands: readonly string[]): Pro
   if (commands.length === 0) return [];
   const { exitCode, stderr } = await tryCommand(program, ["-force", "-batch", "-"], {
     input: `${commands.join("\n")}\n`,
+    platform: systemPlatform,
   });
   return exitCode === 0
     ? []

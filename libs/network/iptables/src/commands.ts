@@ -1,7 +1,8 @@
 // iptables-save and iptables-restore in the current network namespace. A restore is one transaction per table.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { CommandError, commandPath, tryCommand } from "@triarch/machine";
+import { CommandError, commandPath, tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 
 export type TableName = "nat" | "filter";
 export type IpFamily = "IPv4" | "IPv6";
@@ -22,7 +23,7 @@ export class IptablesError extends Error {
 export async function saveTable(table: TableName, family: IpFamily = "IPv4"): Promise<readonly string[]> {
   // Not `runCommand`, which would truncate the output of a large table.
   const { stdout } = await promisify(execFile)(`${programs[family]}-save`, ["-t", table], {
-    env: { ...process.env, PATH: commandPath() },
+    env: { ...process.env, PATH: commandPath({ platform: systemPlatform }) },
     timeout: commandTimeoutMs,
     maxBuffer: savedBytesMax,
   }).catch((error: Error) => {
@@ -75,6 +76,7 @@ export async function restore(lines: readonly string[], family: IpFamily): Promi
   const result = await tryCommand(program, ["--noflush", "-w", String(lockWaitSeconds)], {
     input: `${lines.join("\n")}\n`,
     timeoutMs: commandTimeoutMs,
+    platform: systemPlatform,
   });
   if (result.exitCode === 0) return;
   const cause = new CommandError(`${program} --noflush`, result);

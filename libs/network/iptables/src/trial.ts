@@ -1,6 +1,7 @@
 // Finds the sections that iptables rejects, without touching the rules in force. Its message names a line only for
 // some errors, so subsets are tried until the culprits are alone.
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { restoreProgram, tableNames, type IpFamily, type TableName } from "./commands.ts";
 import type { Section } from "./rule-set.ts";
 import { TableState } from "./table-state.ts";
@@ -47,6 +48,7 @@ async function workingTrial(family: IpFamily): Promise<Trial | undefined> {
     const trial: Trial = async (lines) => {
       const { exitCode, stderr } = await tryCommand(file, [...args, "--noflush", "-w", "10"], {
         input: `${lines.join("\n")}\n`,
+        platform: systemPlatform,
       });
       return exitCode === 0 ? undefined : stderr.trim();
     };

@@ -1,2 +1,3 @@
-export { LinkedLogs, type LinkedLogsOptions, type RuntimeLog } from "./linked-logs.ts";
-export { LogLayout, rotatedFile } from "./log-layout.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { LinkedLogs, LogLayout } from "./compat/platform.ts";

@@ -4,7 +4,7 @@
 import { dirname, resolve } from "node:path";
 import { confinedNames, serialQueue } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { ignoring, LogLayout, rotatedFile } from "./log-layout.ts";
 
 export interface RuntimeLog {
@@ -35,7 +35,7 @@ export class LinkedLogs {
   readonly #serially = serialQueue();
   #reportedSymbolic = false;
 
-  constructor(options: LinkedLogsOptions, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(options: LinkedLogsOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#options = options;
     this.#layout = new LogLayout(options.logDir, { platform });

@@ -4,7 +4,7 @@
 import { dirname, relative, resolve } from "node:path";
 import { confinedNames } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** Keeps each file name below the limit of 255 bytes. */
 const podNameLengthMax = 140;
@@ -19,7 +19,7 @@ export class LogLayout {
   readonly pods: string;
   readonly #links: string;
 
-  constructor(logDir: string, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(logDir: string, { platform }: WithPlatform) {
     this.#platform = platform;
     this.pods = resolve(logDir, "pods");
     this.#links = resolve(logDir, "containers");

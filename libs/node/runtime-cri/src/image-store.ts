@@ -1,7 +1,8 @@
 // What CRI has no call for: importing an image and reading its files. These use `ctr` with containerd, and `podman`,
 // which shares its store, with CRI-O.
 import { mkdtemp, rmdir } from "node:fs/promises";
-import { ctr, importIntoContainerd, runCommand } from "@triarch/machine";
+import { ctr, importIntoContainerd, runCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 import { isCrio, readCrioConfig } from "./crio-config.ts";
@@ -13,7 +14,11 @@ const extractTimeoutMs = 600_000;
 export async function importIntoCri(endpoint: string, archive: string): Promise<void> {
   const podmanFlags = await podmanFlagsOf(endpoint);
   if (podmanFlags === undefined) await importIntoContainerd(endpoint, archive);
-  else await runCommand("podman", [...podmanFlags, "load", "--input", archive], { timeoutMs: importTimeoutMs });
+  else
+    await runCommand("podman", [...podmanFlags, "load", "--input", archive], {
+      timeoutMs: importTimeoutMs,
+      platform: systemPlatform,
+    });
 }
 
 export async function copyImageFiles(endpoint: string, imageId: string, directory: string): Promise<void> {
@@ -28,6 +33,7 @@ export async function copyImageFiles(endpoint: string, imageId: string, director
   });
   await runCommand("cp", ["--archive", "--no-target-directory", mountPoint, directory], {
     timeoutMs: extractTimeoutMs,
+    platform: systemPlatform,
   });
 }
 
@@ -48,8 +54,11 @@ async function mountWithPodman(
   imageId: string,
   mounts: AsyncDisposableStack,
 ): Promise<string> {
-  const mountPoint = await runCommand("podman", [...flags, "image", "mount", imageId]);
-  mounts.defer(async () => void (await runCommand("podman", [...flags, "image", "unmount", imageId])));
+  const mountPoint = await runCommand("podman", [...flags, "image", "mount", imageId], { platform: systemPlatform });
+  mounts.defer(
+    async () =>
+      void (await runCommand("podman", [...flags, "image", "unmount", imageId], { platform: systemPlatform })),
+  );
   return mountPoint.trim();
 }
 

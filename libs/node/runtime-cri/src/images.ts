@@ -1,6 +1,6 @@
 // Inspects, pulls, removes and extracts images.
 import type { ImageInfo, PullOptions } from "@triarch/cri";
-import { localImage, withBusyboxArchive } from "@triarch/machine";
+import { localImage, withBusyboxArchive } from "@triarch/machine/internal";
 import type { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 import { copyImageFiles, importIntoCri } from "./image-store.ts";

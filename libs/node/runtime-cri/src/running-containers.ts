@@ -1,6 +1,7 @@
 // The periodic work on running containers: their usage, and the rotation of their logs.
 import type { ContainerProcess, ContainerUsage } from "@triarch/cri";
-import { KernelStats } from "@triarch/machine";
+import { KernelStats } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { unlessMissing, type Connection } from "./api/connection.ts";
 import { containerStates } from "./api/messages.ts";
 import { cri } from "./api/methods.ts";
@@ -14,7 +15,7 @@ type Running = Omit<ContainerUsage, keyof Measured> & { readonly logPath: string
 export class RunningContainers {
   readonly #connection: Connection;
   readonly #labels: Readonly<Record<string, string>>;
-  readonly #kernel = new KernelStats();
+  readonly #kernel = new KernelStats({ platform: systemPlatform });
   /** By id; only containers that ran at the last list. */
   #known = new Map<string, Running>();
   /** By id, as of the last list. 0: the runtime reports none. */

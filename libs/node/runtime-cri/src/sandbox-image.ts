@@ -1,6 +1,7 @@
 // A CRI runtime pulls an image of its own for the first pod. Without it, the node is Ready and starts no pod.
 import { messageOf } from "@triarch/base";
-import { systemCriEndpoint, tryCommand } from "@triarch/machine";
+import { systemCriEndpoint, tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 
@@ -27,5 +28,7 @@ async function sandboxImageOf(connection: Connection, endpoint: string): Promise
   const { sandboxImage } = JSON.parse(info["config"] ?? "{}") as { readonly sandboxImage?: string };
   if (sandboxImage !== undefined || endpoint !== systemCriEndpoint()) return sandboxImage;
   // containerd 2 no longer reports it.
-  return /^ *sandbox = ['"](.+)['"]$/m.exec((await tryCommand("containerd", ["config", "dump"])).stdout)?.[1];
+  return /^ *sandbox = ['"](.+)['"]$/m.exec(
+    (await tryCommand("containerd", ["config", "dump"], { platform: systemPlatform })).stdout,
+  )?.[1];
 }

@@ -4,7 +4,7 @@ import type Docker from "dockerode";
 import { addAbortSignal, type Duplex, type Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { PodNetwork } from "@triarch/cni";
-import { dockerClient } from "@triarch/machine";
+import { dockerClient } from "@triarch/machine/internal";
 import type {
   CommandEnd,
   ContainerConfig,

@@ -1,7 +1,8 @@
 // Keeps the node's log directory in step with Docker's containers. A failure here never stops a container.
 import type Docker from "dockerode";
-import { tryCommand } from "@triarch/machine";
-import { LinkedLogs } from "@triarch/pod-logs";
+import { tryCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
+import { LinkedLogs } from "@triarch/pod-logs/internal";
 import type { Engine } from "./engine.ts";
 import { labelNames, podOf } from "./labels.ts";
 
@@ -22,7 +23,7 @@ export class PublishedLogs {
     const onSymbolicLinks = (directory: string): void =>
       warn(`${logDir} and ${directory} are on different file systems, so log shippers must mount both`);
     this.#engine = engine;
-    this.#logs = new LinkedLogs({ logDir, stateDir, onSymbolicLinks, linkAcrossMounts });
+    this.#logs = new LinkedLogs({ logDir, stateDir, onSymbolicLinks, linkAcrossMounts }, { platform: systemPlatform });
     this.#warn = warn;
   }
 
@@ -78,5 +79,5 @@ async function linkAcrossMounts(source: string, file: string): Promise<boolean> 
   const script =
     'umount --lazy "$(findmnt --noheadings --first-only --output TARGET --target "$1")" && ln -- "$1" "$2"';
   const args = ["--mount", "--propagation", "private", "sh", "-c", script, "sh", source, file];
-  return (await tryCommand("unshare", args)).exitCode === 0;
+  return (await tryCommand("unshare", args, { platform: systemPlatform })).exitCode === 0;
 }

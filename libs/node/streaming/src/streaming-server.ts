@@ -5,8 +5,8 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Socket } from "node:net";
 import type { Clock, Timers } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { WithPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import { createWebSocketStream, type WebSocket, WebSocketServer } from "ws";
 import { spdyCommand, spdyPorts, type SessionParts } from "./spdy-sessions.ts";
 import { SessionWatch } from "./session-watch.ts";
@@ -50,10 +50,7 @@ const tunnels = new WeakSet<IncomingMessage>();
 
 type Session = (parts: SessionParts) => Promise<void>;
 
-export function createStreamingServer(
-  options: StreamingServerOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): StreamingServer {
+export function createStreamingServer(options: StreamingServerOptions, { platform }: WithPlatform): StreamingServer {
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,

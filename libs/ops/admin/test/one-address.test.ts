@@ -2,7 +2,7 @@ import { join } from "node:path";
 import t from "tap";
 import { renderKubeconfig } from "@triarch/client";
 import { backendsOf } from "../src/proxy/membership.ts";
-import { startProxy } from "../src/proxy/proxy.ts";
+import { startProxy } from "../src/index.ts";
 import { virtualIpProblems } from "../src/status/virtual-ip.ts";
 
 t.test("the proxy drops a former member, and keeps an address that never was one", async (t) => {

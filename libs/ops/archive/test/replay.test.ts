@@ -7,7 +7,7 @@ import { segmentName, snapshotName } from "../src/catalog/names.ts";
 import { ChangeBuffer } from "../src/format/change-buffer.ts";
 import { digestOf } from "../src/format/change-sum.ts";
 import { encodeSegment } from "../src/format/segment.ts";
-import { readChanges } from "../src/replay/read-changes.ts";
+import { readChanges } from "../src/index.ts";
 
 const [series, atMs, firstSum] = ["abcdef-0000000a-00000001", Date.UTC(2027, 0, 1), "5".repeat(32)];
 

@@ -1,5 +1,5 @@
 // Encryption in the age format (https://age-encryption.org/v1). Key files are those of `age-keygen`.
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
 import { readKeyText } from "./key-file.ts";
@@ -14,7 +14,7 @@ export async function generateAgeKey(): Promise<{ readonly content: string; read
 }
 
 /** The public keys of the identities in a key file. */
-export async function recipientsOf(keyFile: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string[]> {
+export async function recipientsOf(keyFile: string, { platform }: WithPlatform): Promise<string[]> {
   const { identityToRecipient } = await import("age-encryption");
   const identities = await readIdentities(platform, keyFile);
   return Promise.all(identities.map(identityToRecipient)).catch(() => {
@@ -46,7 +46,7 @@ export async function ageDecrypted(platform: Platform, chunks: Chunks, keyFile: 
 /** Reads the key once. @returns a function that decrypts small files, and throws BackupError */
 export async function ageDecrypter(
   keyFile: string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<(content: Uint8Array) => Promise<Uint8Array>> {
   const { decrypter, failure } = await decrypterOf(platform, keyFile);
   return (content) => explaining(failure, () => decrypter.decrypt(content));

@@ -5,7 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { on } from "node:events";
 import type { Entry, Options, ZipFile } from "yauzl";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 import { requireWithinQuota, writeChunks, type Chunks, type WriteLimits } from "./files.ts";
 
@@ -26,7 +26,7 @@ const entriesMax = 256;
 export async function* bundleArchive(
   snapshotFile: string,
   attachments: Attachments,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Chunks {
   const { size } = await platform.files.stat(snapshotFile);
   const archive = (await import("tar-stream")).default.pack();
@@ -65,7 +65,7 @@ export async function extractSnapshot(
     } else if (snapshotName === undefined) {
       snapshotName = name;
       requireWithinQuota(sizeBytes, limits);
-      await writeChunks(output, content, limits, { platform });
+      await writeChunks(output, content, { ...limits, platform });
     } else {
       const names = JSON.stringify([snapshotName, name]);
       throw new BackupError(`the ${format} archive has several files, ${names}; extract the snapshot first`);

@@ -1,6 +1,6 @@
 // The files that make a snapshot a bundle, from which a cluster can be rebuilt without anything else.
 import { utf8 } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import type { Attachments } from "./archives.ts";
 import { explaining } from "./errors.ts";
 
@@ -14,7 +14,7 @@ export interface BundleDescription {
 /** @throws BackupError */
 export async function readBundle(
   { manifest, files }: BundleDescription,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<Attachments> {
   const attachments = new Map<string, Uint8Array>();
   for (const [name, path] of Object.entries(files)) {

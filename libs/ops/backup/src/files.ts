@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { pipeline, type Transform } from "node:stream";
 import { createGunzip, createGzip } from "node:zlib";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
@@ -19,8 +19,7 @@ const chunkSize = 256 * 1024;
 export async function writeChunks(
   file: string,
   chunks: Chunks,
-  limits: WriteLimits = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...limits }: WithPlatform & WriteLimits,
 ): Promise<number> {
   let sizeBytes = 0;
   async function* counted(): Chunks {
@@ -60,7 +59,7 @@ async function* through(chunks: Chunks, transform: Transform): Chunks {
 }
 
 /** Syncs a file, or the entries of a directory. */
-export async function syncPath(path: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function syncPath(path: string, { platform }: WithPlatform): Promise<void> {
   await using handle = await platform.files.open(path, "r");
   await handle.sync();
 }

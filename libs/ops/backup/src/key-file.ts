@@ -1,7 +1,7 @@
 // Reads the files of `--key-file`. One may be a pipe from a password manager, which yields its content only once, so the
 // content stays in this process's memory and is never written to a disk.
 import { concatBytes, decodeText } from "@triarch/base";
-import { perPlatform, systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { perPlatform, type Platform, type WithPlatform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 
 const pipedBytesMax = 1024 * 1024;
@@ -18,10 +18,7 @@ export async function readKeyText(platform: Platform, file: string): Promise<str
 }
 
 /** Whether another process, such as a server, could not read the same key from this path later. */
-export async function isTransientKeyFile(
-  file: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<boolean> {
+export async function isTransientKeyFile(file: string, { platform }: WithPlatform): Promise<boolean> {
   return /^\/(dev\/stdin$|dev\/fd\/|proc\/)/.test(file) || isStream(platform, file);
 }
 

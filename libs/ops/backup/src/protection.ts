@@ -1,5 +1,5 @@
 // How a backup is encrypted: with age for public keys, or in the sealed format with a hexadecimal key.
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { ageEncrypter, recipientsOf } from "./age.ts";
 import { BackupError, explaining } from "./errors.ts";
 import type { Chunks } from "./files.ts";
@@ -28,8 +28,7 @@ export function cipherOf({ recipients = [], keyFile }: Protection): Cipher | und
  */
 export async function protectionOf(
   keyFile: string | undefined,
-  given: readonly string[] = [],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, given = [] }: WithPlatform & { readonly given?: readonly string[] | undefined },
 ): Promise<Protection> {
   const fromFile = keyFile === undefined ? [] : await publicKeysIn(platform, keyFile);
   if (keyFile !== undefined && fromFile.length === 0) {
@@ -46,7 +45,7 @@ export async function protectionOf(
 /** @returns a function that encrypts a stream, or passes it on if there is no key */
 export async function encrypterOf(
   { recipients = [], keyFile }: Protection,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<(chunks: Chunks) => Chunks> {
   if (recipients.length > 0) return ageEncrypter(recipients);
   if (keyFile === undefined) return (chunks) => chunks;
@@ -57,7 +56,7 @@ export async function encrypterOf(
 /** Identifies the keys without revealing them. */
 export async function protectionId(
   { recipients = [], keyFile }: Protection,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<string> {
   if (recipients.length > 0) return recipients.toSorted().join();
   return keyFile === undefined ? "" : (await readSnapshotKey(keyFile, { platform })).id;

@@ -9,7 +9,7 @@
 //  I4. a copy on another disk is complete and durable once the staged path is gone, and is ignored until then.
 import { basename, dirname, join } from "node:path";
 import { confinedPath } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { BackupError } from "./errors.ts";
 import { syncPath, syncTree } from "./files.ts";
 
@@ -34,7 +34,7 @@ export function replacementPaths(root: string) {
 export async function commitReplacement(
   root: string,
   replacement: Replacement,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<string | undefined> {
   const { staged, journal } = replacementPaths(root);
   requireConfined(root, replacement);
@@ -51,10 +51,7 @@ export async function commitReplacement(
 }
 
 /** @returns whether there was a committed replacement to finish */
-export async function finishReplacement(
-  root: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<boolean> {
+export async function finishReplacement(root: string, { platform }: WithPlatform): Promise<boolean> {
   const { work, journal } = replacementPaths(root);
   if (!platform.files.existsSync(journal)) return false;
   const { formatVersion, keptIn, remove, install } = JSON.parse(
@@ -86,7 +83,7 @@ export async function finishReplacement(
 export function keptFolders(
   root: string,
   { keptIn, remove, install }: Replacement,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): readonly string[] {
   const folders = [".", ...[...install, ...remove].map((path) => dirname(path))];
   return [...new Set(folders)]

@@ -1,7 +1,7 @@
 // Configures the SDK's client: endpoint, region, credentials, CAs and proxy.
 import { S3Client } from "@aws-sdk/client-s3";
 import { decodeText } from "@triarch/base";
-import { outboundAgent } from "@triarch/outbound";
+import { outboundAgent } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
 import { BackupError, explaining } from "./errors.ts";
 import type { S3Location } from "./s3-location.ts";
@@ -39,8 +39,8 @@ export async function createS3Client(
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: new S3Transport(platform, {
-      http: outboundAgent("http:", agent, { platform }),
-      https: outboundAgent("https:", agent, { platform }),
+      http: outboundAgent("http:", { ...agent, platform }),
+      https: outboundAgent("https:", { ...agent, platform }),
     }),
   });
   await client.config.credentials().catch((cause: unknown) => {

@@ -151,7 +151,7 @@ export class S3Folder implements Disposable {
   download(name: string, file: string, limits: WriteLimits = {}): Promise<number> {
     return explaining(`cannot download ${this.urlOf(name)}`, async () => {
       const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), this.#options);
-      return writeChunks(file, Body as Chunks, limits, { platform: this.#platform });
+      return writeChunks(file, Body as Chunks, { ...limits, platform: this.#platform });
     });
   }
 

@@ -1,10 +1,10 @@
 import { constants } from "node:fs";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 const onDisk = "/var/tmp";
 
 /** Where files as large as a snapshot go: $TMPDIR, else /var/tmp, because /tmp is often held in memory. */
-export function largeTemporaryDirectory({ platform = systemPlatform }: OnPlatform = {}): string {
+export function largeTemporaryDirectory({ platform }: WithPlatform): string {
   if (platform.process.env["TMPDIR"]) return platform.os.tmpdir();
   try {
     platform.files.accessSync(onDisk, constants.W_OK);

@@ -14,7 +14,7 @@
 import { createCipheriv, createDecipheriv, createHash, hkdfSync } from "node:crypto";
 import { concatBytes, equalBytes, hex, utf8 } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { readKeyText } from "./key-file.ts";
 import { hexadecimalKeyIn } from "./key-text.ts";
 
@@ -60,10 +60,7 @@ const cachedChunksMax = 16;
  * The key file holds 64 hexadecimal digits, as `openssl rand -hex 32` writes them, and is readable for its owner only.
  * @throws EncryptionError "keyFile"
  */
-export async function readSnapshotKey(
-  file: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<SnapshotKey> {
+export async function readSnapshotKey(file: string, { platform }: WithPlatform): Promise<SnapshotKey> {
   let digits: string | undefined;
   try {
     const found = await platform.files.stat(file);

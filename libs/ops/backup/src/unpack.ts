@@ -1,6 +1,6 @@
 // Removes the encryption, compression and archive layers around a snapshot. Formats are recognised by content.
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { ageDecrypted } from "./age.ts";
 import { extractSnapshot, type Attachments } from "./archives.ts";
 import { BackupError, explaining } from "./errors.ts";
@@ -39,7 +39,7 @@ const layersMax = 5;
 export async function unpackSnapshot(
   input: string,
   options: UnpackOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<UnpackedSnapshot> {
   let current: UnpackedSnapshot = { file: input, encrypted: false, attachments: new Map() };
   for (let layer = 0; layer <= layersMax; layer++) {
@@ -50,7 +50,7 @@ export async function unpackSnapshot(
     const output = join(options.scratchDir, `layer-${layer}`);
     const attachments = await explaining(`unpacking the ${format} file failed`, async () => {
       if (format === "tar" || format === "zip") return extractSnapshot(platform, { format, file, output }, options);
-      await writeChunks(output, await decoded(platform, format, file, options), options, { platform });
+      await writeChunks(output, await decoded(platform, format, file, options), { ...options, platform });
       return current.attachments;
     });
     if (file !== input) await platform.files.rm(file);
@@ -73,7 +73,7 @@ async function decoded(
 }
 
 /** Opens the file only when it is read. */
-export async function* chunksOf(file: string, { platform = systemPlatform }: OnPlatform = {}): Chunks {
+export async function* chunksOf(file: string, { platform }: WithPlatform): Chunks {
   yield* platform.files.createReadStream(file, { highWaterMark: 256 * 1024 }) as Chunks;
 }
 

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
+import { systemPlatform } from "@triarch/platform";
 import {
   ageDecrypter,
   generateAgeKey,
@@ -60,7 +61,13 @@ t.test("a pipe is read once, however often its key is needed", async (t) => {
   await t.rejects(recipientsOf(piped("empty", "")), /yields nothing/);
   await t.rejects(recipientsOf("/dev/zero"), /more than 1 MiB/);
   const paths = [age, "/dev/stdin", "/dev/fd/63", await saved(hex), join(folder, "only-on-the-servers")];
-  t.same(await Promise.all(paths.map((path) => isTransientKeyFile(path))), [true, true, true, false, false]);
+  t.same(await Promise.all(paths.map((path) => isTransientKeyFile(path, { platform: systemPlatform }))), [
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
 });
 
 t.test("the current recovery key takes the place of each that it replaced", async (t) => {

@@ -5,15 +5,8 @@ import t from "tap";
 import { seededRng } from "@triarch/base";
 import type { ByteSource } from "@triarch/bbolt";
 import { systemPlatform } from "@triarch/platform";
-import {
-  isSealed,
-  readSnapshotKey,
-  sealed,
-  sealedKeyId,
-  sealedSizeBytes,
-  snapshotKey,
-  unsealed,
-} from "../src/sealed.ts";
+import { isSealed, sealed, sealedKeyId, sealedSizeBytes, snapshotKey, unsealed } from "../src/sealed.ts";
+import { readSnapshotKey } from "../src/index.ts";
 
 const key = snapshotKey(randomBytes(32));
 const chunk = 64 * 1024;

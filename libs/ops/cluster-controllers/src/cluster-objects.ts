@@ -1,10 +1,10 @@
 // Every server reads the Cluster object at each pass. The one whose member leads also installs the definitions, runs
 // `planRollout`, and writes the statuses.
 import { isDeepStrictEqual } from "node:util";
-import { ifExists, applyObject, type ServerClientOptions } from "@triarch/access";
-import { clusterControllers } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { validateSharedSettings } from "@triarch/host-files";
+import { ifExists, applyObject, type ServerClientOptions } from "@triarch/access/internal";
+import { clusterControllers } from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { validateSharedSettings } from "@triarch/host-files/internal";
 import {
   addressOf,
   failuresTolerated,
@@ -26,7 +26,7 @@ import {
   type HostStatus,
 } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
-import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
+import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
 import type { BackupObject } from "./backups/backup-object.ts";
 import { HostObjects } from "./host-objects.ts";
 import type { ControllerMachine, LeaderPass } from "./leader-task.ts";

@@ -1,9 +1,9 @@
 // What differs between a local cluster, whose hosts share one machine and its files, and an installed one.
-import { eachObject } from "@triarch/access";
+import { eachObject } from "@triarch/access/internal";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { Reservations } from "@triarch/enrollment";
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import type { RotationView } from "@triarch/host-plan";
 import { objectRefs, type HostObject, type HostStatus } from "@triarch/objects";
 import { OperationError } from "@triarch/operation";

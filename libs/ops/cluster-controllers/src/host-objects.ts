@@ -1,7 +1,7 @@
 // Mirrors the hosts' reports into Host objects, for kubectl and for monitoring. Nothing reads them back.
-import { ifExists, objectKey, listObjects, applyObject } from "@triarch/access";
+import { ifExists, objectKey, listObjects, applyObject } from "@triarch/access/internal";
 import type { Clock } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import { objectsGroup, objectRefs, type HostStatus, type HostObject } from "@triarch/objects";
 
 /** An unchanged status is written again after this time, in case its object was deleted. */

@@ -1,10 +1,10 @@
 // Work that spans hosts runs on the server whose member leads, once in each pass of its reconciler.
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import type { HostRegistry } from "@triarch/enrollment";
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import type { HostReport, OperationProgress, Quorum } from "@triarch/host-plan";
 import type { ClusterObject } from "@triarch/objects";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Deployment } from "./deployment.ts";
 import type { WorkerProvider } from "./pools/worker-provider.ts";
 import type { ControllerPorts } from "./ports.ts";

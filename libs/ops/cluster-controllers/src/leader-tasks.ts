@@ -1,6 +1,6 @@
 // Runs the leader's tasks. Agents and followers never load this module.
 import { isDeepStrictEqual } from "node:util";
-import { clusterControllers } from "@triarch/auth";
+import { clusterControllers } from "@triarch/auth/internal";
 import { HostRegistry } from "@triarch/enrollment";
 import { turnHolder, type OperationsStatus } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";

@@ -1,11 +1,11 @@
 // Everything that the controllers do outside their own memory. `system/` implements it on a platform.
-import type { ServerClientOptions } from "@triarch/access";
+import type { ServerClientOptions } from "@triarch/access/internal";
 import type { Clock } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import type { EnrolledKeys } from "@triarch/enrollment";
-import type { EtcdClient } from "@triarch/etcd-grpc";
+import type { EtcdClient } from "@triarch/etcd-grpc/internal";
 import type { AuthorityName, Keyring } from "@triarch/host-plan";
-import type { LedgerEntry } from "@triarch/pki";
+import type { LedgerEntry } from "@triarch/pki/internal";
 import type { Random } from "@triarch/platform";
 import type { ExecProviderOptions, WorkerProvider } from "./pools/worker-provider.ts";
 

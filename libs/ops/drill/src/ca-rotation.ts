@@ -1,9 +1,10 @@
 // Replaces the cluster's CAs under load. The change is real, so it leaves out the CA that users' kubeconfigs depend on.
-import type { ClusterConnection } from "@triarch/access";
-import { listKubeconfigs, rotateKeys } from "@triarch/admin";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { listKubeconfigs, rotateKeys } from "@triarch/admin/internal";
 import { authorityNames } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
-import { mayCrossSign } from "@triarch/pki";
+import { mayCrossSign } from "@triarch/pki/internal";
+import { systemPlatform } from "@triarch/platform";
 import type { Scenario } from "./scenario.ts";
 
 const phaseTimeoutMs = 60_000;
@@ -38,6 +39,7 @@ export async function rotateAuthorities({
     access.target,
     { keys },
     { wait: true, timeoutMs: phaseTimeoutMs, progress: quiet, signal, afterPhase: access.renewEtcdTls },
+    { platform: systemPlatform },
   );
 }
 

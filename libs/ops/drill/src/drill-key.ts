@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClusterConnection } from "@triarch/access";
-import { deploymentOf, readRecoveryKey } from "@triarch/admin";
-import type { SnapshotSchedule } from "@triarch/archive";
-import { cipherOf } from "@triarch/backup";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { deploymentOf, readRecoveryKey } from "@triarch/admin/internal";
+import type { SnapshotSchedule } from "@triarch/archive/internal";
+import { cipherOf } from "@triarch/backup/internal";
 
 export type DrillKey =
   | { readonly kind: "found"; readonly keyFile: string | undefined }

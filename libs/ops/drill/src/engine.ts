@@ -2,14 +2,15 @@
 // the load stops and the evidence so far is returned.
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { isLoopback } from "@triarch/host-files";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { isLoopback } from "@triarch/host-files/internal";
 import { addressOf, virtualIpUrl } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
-import { requestExample } from "@triarch/provision";
+import { systemPlatform } from "@triarch/platform";
+import { requestExample } from "@triarch/provision/internal";
 import { ApiLoad } from "./api-load.ts";
 import { succeeded, type Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
@@ -116,9 +117,10 @@ async function startTraffic(run: Run, nodes: readonly Node[]): Promise<ApiLoad> 
     if (serves && !isInside)
       run.progress.note("Service requests are measured only if the drill runs on a host of the cluster");
     if (serves && isInside) {
-      await until(run, "the drill's Service", () => requestExample(address));
-      evidence.service = cleanUp.adopt(new Traffic(clock, 100, () => requestExample(address)), (traffic) =>
-        traffic.stop(),
+      await until(run, "the drill's Service", () => requestExample(address, { platform: systemPlatform }));
+      evidence.service = cleanUp.adopt(
+        new Traffic(clock, 100, () => requestExample(address, { platform: systemPlatform })),
+        (traffic) => traffic.stop(),
       ).samples;
     }
   }

@@ -1,6 +1,6 @@
 // The Drill objects: each run adds a record to the one with its name, which can also hold a schedule.
-import type { ClusterConnection } from "@triarch/access";
-import { ApiError, type KubeClient } from "@triarch/client";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { ApiError, type KubeClient } from "@triarch/client/internal";
 import {
   objectRefs,
   objectsApiVersion,

@@ -1,9 +1,9 @@
 // The scenario `machine-loss`: a node is unplugged and keeps running, which is harder than a power cut, because it has to
 // stop its StatefulSet's pod itself.
 import { guardLeaseName, guardNamespace, hostAddresses, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { guardRecordOf } from "@triarch/failover";
-import { isLoopback } from "@triarch/host-files";
+import { isLoopback } from "@triarch/host-files/internal";
 import { failed, type WorkloadKind } from "./evidence.ts";
 import { watchForecast } from "./forecast-watch.ts";
 import type { Drill, Scenario } from "./scenario.ts";

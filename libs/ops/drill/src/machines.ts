@@ -1,10 +1,17 @@
 // The machines that run the cluster's processes, as a drill controls them.
-import { replaceMaster } from "@triarch/admin";
+import { replaceMaster } from "@triarch/admin/internal";
 import { assertDefined } from "@triarch/base";
-import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/host-files";
+import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
-import { injectFault, machineState, type ActiveFault, type Fault, type MachineState } from "@triarch/supervisor";
+import { systemPlatform } from "@triarch/platform";
+import {
+  injectFault,
+  machineState,
+  type ActiveFault,
+  type Fault,
+  type MachineState,
+} from "@triarch/supervisor/internal";
 import type { Target } from "./scenario.ts";
 
 export interface Machines {
@@ -39,7 +46,7 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
   const processOf = ({ component, owner }: Target): string =>
     component === "kubelet" || component === "guard" ? `${owner}-${component}` : owner;
   const targetsOf = async ({ name }: ServerEndpoint): Promise<readonly Target[]> => {
-    const { masters } = topologyOf(await requireDataDirectory(paths.root, ["local"]));
+    const { masters } = topologyOf(await requireDataDirectory(paths.root, ["local"], { platform: systemPlatform }));
     const master = assertDefined(
       masters.find((candidate) => candidate.name === name),
       `${name} is a server`,
@@ -74,7 +81,11 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
     // It ignores the drill's signal, so that Ctrl-C does not leave the member half replaced.
     replaceMember: (name) =>
-      replaceMaster(name, { dataDir: paths.root, deleteData: true, progress, signal: AbortSignal.timeout(180_000) }),
+      replaceMaster(
+        name,
+        { dataDir: paths.root, deleteData: true, progress, signal: AbortSignal.timeout(180_000) },
+        { platform: systemPlatform },
+      ),
   };
 }
 

@@ -1,11 +1,12 @@
 // Observes the members during a drill: their roles over time, their readiness, and when they saw an election end.
 import { setTimeout as delay } from "node:timers/promises";
 import { Client } from "undici";
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import type { Clock } from "@triarch/base";
-import { connectEtcd } from "@triarch/etcd-grpc";
-import type { ClientTls } from "@triarch/host-files";
+import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import type { ClientTls } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
+import { systemPlatform } from "@triarch/platform";
 import type { Role, RoleChange } from "./report.ts";
 
 const pollMs = 100;
@@ -60,7 +61,7 @@ export class MemberObserver {
   async #poll({ name, etcdUrl }: ServerEndpoint): Promise<void> {
     while (!this.#closed) {
       const tls = this.#access.etcdTls;
-      const client = connectEtcd({ url: etcdUrl, tls, timeoutMs });
+      const client = connectEtcd({ url: etcdUrl, tls, timeoutMs }, { platform: systemPlatform });
       let sentAtMs = this.#clock.nowMs();
       try {
         for (; !this.#closed && tls === this.#access.etcdTls; sentAtMs = this.#clock.nowMs()) {

@@ -1,7 +1,7 @@
 // The packets that a network fault drops.
-import { advertisedApiPort } from "@triarch/host-files";
+import { advertisedApiPort } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
-import type { NetworkFault } from "@triarch/supervisor";
+import type { NetworkFault } from "@triarch/supervisor/internal";
 
 const portOf = (url: string): number => Number(new URL(url).port);
 

@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import * as z from "zod/mini";
 import { decodeText, parseDurationMs } from "@triarch/base";
-import { readYamlFile, validate } from "@triarch/config-file";
+import { readYamlFile, validate } from "@triarch/config-file/internal";
 import { messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import type { UrlProbe } from "./url-probe.ts";
 
 export const planFaults = [
@@ -85,7 +86,13 @@ const planSchema = z.strictObject({
 /** @throws OperationError "usage" that names the offending key */
 export async function readPlan(file: string): Promise<DrillPlan> {
   try {
-    const { name, description, allowOutage, steps, probes = [] } = validate(planSchema, await readYamlFile(file), file);
+    const {
+      name,
+      description,
+      allowOutage,
+      steps,
+      probes = [],
+    } = validate(planSchema, await readYamlFile(file, { platform: systemPlatform }), file);
     return {
       name,
       description: description ?? `the plan ${name}`,

@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access";
-import { readBackupState } from "@triarch/admin";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { readBackupState } from "@triarch/admin/internal";
 import {
   backupKeys,
   catalogOfHistory,
@@ -12,11 +12,12 @@ import {
   isQuietKey,
   type DrillRecord,
   type SnapshotSchedule,
-} from "@triarch/archive";
+} from "@triarch/archive/internal";
 import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
-import { liveRows } from "@triarch/etcd-server";
+import { liveRows } from "@triarch/etcd-server/internal";
 import { durationText, messageOf } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import {
   downloadSnapshot,
   newestMember,
@@ -26,7 +27,7 @@ import {
   withMember,
   type OpenSnapshot,
   type SourceOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { comparableRevision, countDifferences } from "./backup-comparison.ts";
 import { findDrillKey } from "./drill-key.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
@@ -74,7 +75,12 @@ export async function runPointInTimeDrill(
       ...stored,
       ...(key.kind === "found" ? { keyFile: key.keyFile } : await copy.survivingKeys()),
     };
-    const { catchUpMs, lostChanges, revisions, ageMs, objects, lostObjects, keys } = await rehearse(access, source, copy, options);
+    const { catchUpMs, lostChanges, revisions, ageMs, objects, lostObjects, keys } = await rehearse(
+      access,
+      source,
+      copy,
+      options,
+    );
     const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old; compared ${revisions}`;
     const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
     const checks: DrillCheck[] = [
@@ -119,11 +125,11 @@ async function rehearse(access: ClusterConnection, given: Source, copy: ScratchC
   const file = join(copy.folder, "live.db");
   const takenAtMs = Date.now();
   await downloadSnapshot(access, await newestMember(access), file, { signal });
-  const live = await revisionsIn(openSnapshot(file, {}, { signal }));
+  const live = await revisionsIn(openSnapshot(file, {}, { signal, platform: systemPlatform }));
   await delay(lagMsMax, undefined, { signal });
   const point = await pointNear(source, live.newest, signal);
   const stored = await progress.step("Reading the backup", () =>
-    revisionsIn(openSnapshot(source.location, { ...source, ...point }, { signal })),
+    revisionsIn(openSnapshot(source.location, { ...source, ...point }, { signal, platform: systemPlatform })),
   );
   const lostChanges = countDifferences(live.byKey, stored.byKey);
   const pinned = { ...source, toRevision: stored.point?.revision };
@@ -154,7 +160,7 @@ function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {
 }
 
 async function pointNear(source: Source, revision: number, signal: AbortSignal): Promise<SourceOptions> {
-  using archive = await openArchive(source.location, source, signal);
+  using archive = await openArchive(source.location, source, { signal, platform: systemPlatform });
   const own =
     source.history === undefined ? archive.catalog : catalogOfHistory(archive.catalog, { id: source.history });
   const toRevision = comparableRevision(own.windows(), revision);

@@ -1,11 +1,12 @@
 // Drills that rehearse a recovery on a scratch copy. The real cluster only serves one snapshot.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { AdminAccess, ClusterConnection } from "@triarch/access";
+import type { AdminAccess, ClusterConnection } from "@triarch/access/internal";
 import { assertDefined, utf8 } from "@triarch/base";
 import { messageOf } from "@triarch/operation";
-import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery";
-import { SupervisorClient } from "@triarch/supervisor";
+import { systemPlatform } from "@triarch/platform";
+import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery/internal";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
 import { keysIn, lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
@@ -59,7 +60,7 @@ async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnect
   if (acknowledged > 0) {
     await progress.step("Destroying two servers", () => writeThenLoseQuorum(scratch));
     sinceMs = performance.now();
-    await recoverCluster(copy.dataDir, { progress, signal, confirm: () => true });
+    await recoverCluster(copy.dataDir, { progress, signal, confirm: () => true }, { platform: systemPlatform });
     await copy.start();
   }
   const catchUpMs = Math.round(performance.now() - sinceMs);
@@ -76,7 +77,7 @@ async function writeThenLoseQuorum(scratch: AdminAccess): Promise<void> {
     for (let i = 0; i < writeCount; i++) await client.put({ key: utf8(`/triarch/drill/${i}`), value: utf8("written") });
   });
   const survivor = assertDefined((await liveMembers(scratch))[1], "acknowledged writes need a follower");
-  const supervisor = new SupervisorClient(paths);
+  const supervisor = new SupervisorClient(paths, { platform: systemPlatform });
   for (const { name, pid } of (await supervisor.status()) ?? []) {
     if (name === survivor.name) continue;
     await supervisor.order("hold", name);

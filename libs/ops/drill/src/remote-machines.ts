@@ -1,13 +1,20 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import { hostAddresses, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { callPeer, type PeersResponse } from "@triarch/host";
-import { isLoopback } from "@triarch/host-files";
+import { resourceRefs } from "@triarch/client/internal";
+import { callPeer, type PeersResponse } from "@triarch/host/internal";
+import { isLoopback } from "@triarch/host-files/internal";
 import { addressOf, hostPort } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";
+import { systemPlatform } from "@triarch/platform";
+import {
+  faultLeaseMs,
+  requestJson,
+  serverLossNoticeMs,
+  type FaultCall,
+  type MachineState,
+} from "@triarch/supervisor/internal";
 import { together, type Machines } from "./machines.ts";
 import type { Target } from "./scenario.ts";
 
@@ -22,13 +29,17 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
   const call = async <T>(host: string, body: FaultCall | { readonly action: "discard-store" }): Promise<T> => {
     // Read for each call, because a drill may replace the CA.
     const { caPem: ca, certificatePem: cert, keyPem: key } = await access.adminTls();
-    return requestJson<T>(`https://${addresses.get(host) ?? ""}/v1/faults`, {
-      body,
-      ca,
-      cert,
-      key,
-      timeoutMs: 30_000,
-    }).catch((cause: unknown) => {
+    return requestJson<T>(
+      `https://${addresses.get(host) ?? ""}/v1/faults`,
+      {
+        body,
+        ca,
+        cert,
+        key,
+        timeoutMs: 30_000,
+      },
+      { platform: systemPlatform },
+    ).catch((cause: unknown) => {
       throw new OperationError("unavailable", `${host}: ${messageOf(cause)}`, {
         remedy: "the host must be running with --allow-faults",
         cause,
@@ -124,7 +135,13 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
 async function awaitRejoin({ servers, adminTls }: ClusterConnection, name: string, formerId: string): Promise<void> {
   const apiUrl = servers.find((server) => server.name === name)?.apiUrl ?? "";
   for (const deadlineMs = performance.now() + rejoinMsMax; performance.now() < deadlineMs; await delay(rejoinPollMs)) {
-    const response = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}).catch(() => undefined);
+    const response = await callPeer<PeersResponse>(
+      apiUrl,
+      await adminTls(),
+      "peers",
+      {},
+      { platform: systemPlatform },
+    ).catch(() => undefined);
     if (response?.report?.state.kind === "ready" && response.report.endpoint.id !== formerId) return;
   }
   throw new OperationError("timeout", `${name} has not rejoined`, { remedy: "see `triarch status`" });

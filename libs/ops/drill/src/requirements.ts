@@ -1,10 +1,10 @@
 // What a scenario needs of the cluster and its machines, and what to do about what is missing.
-import { readClusterObject } from "@triarch/admin";
+import { readClusterObject } from "@triarch/admin/internal";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { nodeFailoverMs } from "@triarch/host-files";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { nodeFailoverMs } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
-import type { MachineState } from "@triarch/supervisor";
+import type { MachineState } from "@triarch/supervisor/internal";
 import type { Machines } from "./machines.ts";
 import type { Requirement } from "./scenario.ts";
 import { replaceableWorkers } from "./worker-replace.ts";

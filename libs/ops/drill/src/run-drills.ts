@@ -1,7 +1,8 @@
 // Selects drills, validates the request, and runs them in order.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import { parseDurationMs, systemClock } from "@triarch/base";
 import { messageOf, OperationError, type Progress } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { runDrill, type EngineOptions } from "./engine.ts";
 import { evaluate } from "./evaluate.ts";
 import { readDrills, recordDrill, recordOf } from "./history.ts";
@@ -73,7 +74,7 @@ export async function prepareDrills(
           options.thresholds,
           [...allDrills, ...chosen].map((scenario) => scenario.name),
         );
-  const access = await openCluster(options);
+  const access = await openCluster(options, { platform: systemPlatform });
   const { directory } = access;
   const machines = directory?.kind === "local" ? localMachine(directory.paths, progress) : await remoteMachines(access);
   const disrupts = chosen.some((drill) => "run" in drill);

@@ -1,13 +1,13 @@
 // The operations of a scenario, which record what they do as evidence.
 import { setTimeout as delay } from "node:timers/promises";
-import { MemberAccess, type ClusterConnection } from "@triarch/access";
-import { readVirtualIp, transferLeadership } from "@triarch/admin";
+import { MemberAccess, type ClusterConnection } from "@triarch/access/internal";
+import { readVirtualIp, transferLeadership } from "@triarch/admin/internal";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
-import type { ActiveFault, Fault } from "@triarch/supervisor";
+import type { ActiveFault, Fault } from "@triarch/supervisor/internal";
 import { rotateAuthorities } from "./ca-rotation.ts";
 import { succeeded, type Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";

@@ -1,8 +1,8 @@
 // What a scenario is, and what the engine lets it do.
-import type { ClusterConnection } from "@triarch/access";
-import type { KubeClient } from "@triarch/client";
+import type { ClusterConnection } from "@triarch/access/internal";
+import type { KubeClient } from "@triarch/client/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
-import type { Fault } from "@triarch/supervisor";
+import type { Fault } from "@triarch/supervisor/internal";
 import type { Evidence } from "./evidence.ts";
 import type { DrillCheck, Role } from "./report.ts";
 import type { UrlProbe } from "./url-probe.ts";

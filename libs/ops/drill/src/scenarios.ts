@@ -1,6 +1,6 @@
 // The drills, in the order in which `drill run all` runs them.
 import type { ServerEndpoint } from "@triarch/host-plan";
-import type { Fault } from "@triarch/supervisor";
+import type { Fault } from "@triarch/supervisor/internal";
 import { caRotation } from "./ca-rotation.ts";
 import { clockSkew } from "./clock-skew.ts";
 import { machineLoss } from "./machine-loss.ts";

@@ -1,7 +1,8 @@
 // `drill schedule` and `drill unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import { nextDrillWindow } from "@triarch/cluster-controllers";
 import { usageError } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { writeSchedule } from "./history.ts";
 import { remoteMachines } from "./remote-machines.ts";
 import { allDrills, requireDrill } from "./run-drills.ts";
@@ -26,7 +27,7 @@ export async function scheduleDrill(name: string, request: ScheduleRequest): Pro
   const schedule = { schedule: request.cron, window: request.window, timeZone: request.timeZone, thresholds };
   const nextMs = await nextDrillWindow(schedule);
   if (nextMs === undefined) throw usageError(`the schedule "${request.cron}" never occurs`, "check its day and month");
-  const access = await openCluster(request);
+  const access = await openCluster(request, { platform: systemPlatform });
   if ("run" in drill && access.directory?.kind !== "local") {
     await (await remoteMachines(access)).state(); // fails if a server does not allow faults
     if (request.yes !== true)
@@ -37,5 +38,5 @@ export async function scheduleDrill(name: string, request: ScheduleRequest): Pro
 }
 
 export async function unscheduleDrill(name: string, target: ClusterTarget): Promise<void> {
-  await writeSchedule(await openCluster(target), requireDrill(name).name, undefined);
+  await writeSchedule(await openCluster(target, { platform: systemPlatform }), requireDrill(name).name, undefined);
 }

@@ -1,10 +1,11 @@
 // A disposable cluster on loopback that a recovery drill restores into.
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { AdminAccess, ClusterConnection } from "@triarch/access";
-import { largeTemporaryDirectory } from "@triarch/backup";
+import type { AdminAccess, ClusterConnection } from "@triarch/access/internal";
+import { largeTemporaryDirectory } from "@triarch/backup/internal";
 import { settingList } from "@triarch/host-plan";
 import type { Progress } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import {
   freeBasePort,
   isLeftOutOfCopy,
@@ -13,7 +14,7 @@ import {
   restoreCluster,
   startMasters,
   type ClusterRestoreOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 
 export interface RunOptions {
   readonly signal: AbortSignal;
@@ -42,7 +43,9 @@ export class ScratchCopy implements AsyncDisposable {
 
   static async create(access: ClusterConnection, options: RunOptions): Promise<ScratchCopy> {
     const cleanup = new AsyncDisposableStack();
-    const { path } = cleanup.use(await mkdtempDisposable(join(largeTemporaryDirectory(), "triarch-drill-")));
+    const { path } = cleanup.use(
+      await mkdtempDisposable(join(largeTemporaryDirectory({ platform: systemPlatform }), "triarch-drill-")),
+    );
     return new ScratchCopy(path, access, options, cleanup);
   }
 
@@ -62,14 +65,23 @@ export class ScratchCopy implements AsyncDisposable {
     source: Omit<ClusterRestoreOptions, "dataDir"> & { readonly masters: number },
   ): Promise<void> {
     const { dataDir, quotaBackendBytes } = this;
-    const shape = { workers: 0, runtime: "hollow", basePort: await freeBasePort(source.masters) } as const;
+    const shape = {
+      workers: 0,
+      runtime: "hollow",
+      basePort: await freeBasePort(source.masters, { platform: systemPlatform }),
+    } as const;
     const options = { ...source, ...shape, dataDir, copy: true, quotaBackendBytes };
-    await restoreCluster(location, options, this.#options.progress, this.#options.signal);
+    await restoreCluster(location, options, this.#options.progress, {
+      signal: this.#options.signal,
+      platform: systemPlatform,
+    });
   }
 
   start(): Promise<AdminAccess> {
     const { progress, signal } = this.#options;
-    return progress.step("Starting the scratch cluster", () => startMasters(this.dataDir, this.#cleanup, signal));
+    return progress.step("Starting the scratch cluster", () =>
+      startMasters(this.dataDir, this.#cleanup, signal, { platform: systemPlatform }),
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -87,7 +99,7 @@ export function objectKeys(keys: Iterable<string>): readonly string[] {
 
 /** @param file undefined reads the running copy */
 export async function keysIn(file: string | undefined, { dataDir }: ScratchCopy): Promise<ReadonlySet<string>> {
-  await using snapshot = await openObjects(file, { dataDir });
+  await using snapshot = await openObjects(file, { dataDir }, { platform: systemPlatform });
   const keys = new Set<string>();
   for await (const { key } of snapshot.rows()) keys.add(key);
   return keys;

@@ -1,6 +1,6 @@
 // The scenario `server-loss`, and the parts of a server that its fault affects.
 import { networkInterfaces } from "node:os";
-import { isLoopback } from "@triarch/host-files";
+import { isLoopback } from "@triarch/host-files/internal";
 import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
 import type { Drill, Scenario } from "./scenario.ts";
 

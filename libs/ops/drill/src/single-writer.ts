@@ -2,8 +2,8 @@
 // afterwards when that one stopped, although nothing else could reach it.
 import type { Pod, StatefulSet } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
-import { localImage } from "@triarch/machine";
+import { resourceRefs } from "@triarch/client/internal";
+import { localImage } from "@triarch/machine/internal";
 import type { DrillCheck } from "./report.ts";
 import type { Drill } from "./scenario.ts";
 import { isReady } from "./workload.ts";

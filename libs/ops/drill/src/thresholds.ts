@@ -1,7 +1,8 @@
 // The file of `--thresholds`: upper limits by drill name, and under `default` for every drill.
 import * as z from "zod/mini";
-import { readYamlFile, validate } from "@triarch/config-file";
+import { readYamlFile, validate } from "@triarch/config-file/internal";
 import { messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { figureLabels, type Thresholds } from "./report.ts";
 
 export type ThresholdFile = Readonly<Record<string, Thresholds>>;
@@ -11,7 +12,7 @@ export async function readThresholds(file: string, drills: readonly string[]): P
   const limit = z.custom<number>((value) => typeof value === "number" && value >= 0, "must be a number of 0 or more");
   const schema = someOf(["default", ...drills], someOf(Object.keys(figureLabels), limit));
   try {
-    return validate(schema, await readYamlFile(file), file) as ThresholdFile;
+    return validate(schema, await readYamlFile(file, { platform: systemPlatform }), file) as ThresholdFile;
   } catch (cause) {
     const remedy = "write YAML such as `leader-kill: { longestGapMs: 200 }`";
     throw new OperationError("usage", messageOf(cause), { remedy, cause });

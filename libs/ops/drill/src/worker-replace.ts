@@ -1,6 +1,6 @@
 // The scenario `worker-replace`: a worker of a NodePool dies, and the pool must replace it.
 import { assertDefined } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { objectsGroup } from "@triarch/objects";
 import { poolPolicy, type NodePool } from "@triarch/pool-plan";
 import type { Scenario } from "./scenario.ts";

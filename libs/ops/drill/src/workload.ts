@@ -1,7 +1,7 @@
 // The drill's own Deployment and Service. It shows whether controllers, scheduler and kube-proxy do their work.
 import type { Deployment, Pod, Service } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { localImage } from "@triarch/machine";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { localImage } from "@triarch/machine/internal";
 
 const labels = { app: "drill" };
 const port = 8080;

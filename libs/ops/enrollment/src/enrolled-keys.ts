@@ -3,7 +3,7 @@
 import { createPublicKey, generateKeyPairSync } from "node:crypto";
 import { join } from "node:path";
 import { OperationError } from "@triarch/operation";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 
 export interface EnrolledKeys {
@@ -38,7 +38,7 @@ export async function readEnrolledKeys(platform: Platform, root: string): Promis
 }
 
 export function writeEnrolledKeys(platform: Platform, root: string, keys: EnrolledKeys): Promise<void> {
-  return writePrivateFile(fileIn(root), JSON.stringify(keys), undefined, { platform });
+  return writePrivateFile(fileIn(root), JSON.stringify(keys), { platform });
 }
 
 /** A removed server returns with a new key, so that an old copy of its disk does not return with it. */

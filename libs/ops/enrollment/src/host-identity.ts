@@ -1,9 +1,9 @@
 // Decides which name and address a host may have. They go into a serving certificate from the cluster's CA, which must
 // not be valid for the API or for another host. Everything is compared as TLS clients compare it: in canonical form.
 import { canonicalAddress, containsAddress } from "@triarch/apimachinery";
-import { apiServerNames } from "@triarch/host-files";
+import { apiServerNames } from "@triarch/host-files/internal";
 import { clusterNetworks, typedSettings, type HostRole, type Settings } from "@triarch/host-plan";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 
 /** The names that a host has or requests. */
 export interface HostIdentity {

@@ -1,6 +1,6 @@
 // The host records, the joins in flight and the Nodes, as the join service reads and writes them.
 import { hash } from "node:crypto";
-import { ifExists, listObjects, objectKey, serverClient } from "@triarch/access";
+import { ifExists, listObjects, objectKey, serverClient } from "@triarch/access/internal";
 import type { Node, Secret } from "@triarch/apimachinery";
 import {
   clusterControllers,
@@ -9,11 +9,11 @@ import {
   hostRecordName,
   hostRecordType,
   type HostRecord,
-} from "@triarch/auth";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import type { Topology } from "@triarch/host-files";
+} from "@triarch/auth/internal";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import type { Topology } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import type { HostIdentity } from "./host-identity.ts";
 
 const { nodes, secrets } = resourceRefs;

@@ -1,8 +1,8 @@
 // The join protocol: JSON over HTTPS on a server's supervisor port. The Kubernetes API cannot carry it, because a host
 // must be able to renew certificates that have already expired.
-import { bootstrappersGroup, parseBootstrapToken, type BootstrapToken } from "@triarch/auth";
+import { bootstrappersGroup, parseBootstrapToken, type BootstrapToken } from "@triarch/auth/internal";
 import type { HostRole, Incarnation, ServerEndpoint, SettingName, Settings } from "@triarch/host-plan";
-import type { Succession } from "@triarch/pki";
+import type { Succession } from "@triarch/pki/internal";
 
 export const protocolVersion = 1;
 

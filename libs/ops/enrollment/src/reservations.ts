@@ -6,9 +6,9 @@
 //      so it sees the earlier one in one of them, or its own write fails.
 //  I3. A record for which certificates may exist is revoked, never deleted.
 import { cloudTaintKey, type Node } from "@triarch/apimachinery";
-import { revokedRecord, type HostRecord } from "@triarch/auth";
+import { revokedRecord, type HostRecord } from "@triarch/auth/internal";
 import { addressOf, type ServerEndpoint, type Settings } from "@triarch/host-plan";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { overlapWith, requireFreeIdentity, type HostIdentity } from "./host-identity.ts";
 import type { HostRegistry, JoinInFlight, Versioned } from "./host-registry.ts";
 

@@ -1,9 +1,16 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths, hostPorts, limits, newClusterSpec, writeClusterSpec } from "../src/specs/cluster-spec.ts";
-import { inspectDataDirectory, requireDataDirectory } from "../src/specs/data-directory.ts";
-import { observeStore, setStoreAside, writeStoreTag } from "../src/specs/store-directory.ts";
+import { clusterPaths, hostPorts, limits } from "../src/specs/cluster-spec.ts";
+import {
+  newClusterSpec,
+  writeClusterSpec,
+  inspectDataDirectory,
+  requireDataDirectory,
+  observeStore,
+  setStoreAside,
+  writeStoreTag,
+} from "../src/index.ts";
 
 const agent = { formatVersion: 1, role: "agent", name: "a1", address: "192.0.2.1", clusterId: "c0ffee" };
 const hostJson = (fields: object = {}): string => JSON.stringify({ ...agent, settings: {}, servers: [], ...fields });

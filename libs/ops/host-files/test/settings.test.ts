@@ -1,6 +1,7 @@
 import t from "tap";
 import { settingNames } from "@triarch/host-plan";
-import { mergeSettings, parseSettings, requireFiles, settingsFromFlags } from "../src/settings/parse-settings.ts";
+import { mergeSettings, parseSettings, settingsFromFlags } from "../src/settings/parse-settings.ts";
+import { requireFiles } from "../src/index.ts";
 
 const parse = (values: Record<string, unknown>) =>
   parseSettings(values, { names: settingNames, prefix: "--", folder: "/etc/triarch" });

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { hostOptions, readConfigFile } from "../src/run/host-options.ts";
+import { hostOptions, readConfigFile } from "../src/index.ts";
 
 async function optionsOf(t: Test, content: string) {
   const config = join(t.testdir({ "config.yaml": content }), "config.yaml");

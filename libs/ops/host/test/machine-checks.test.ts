@@ -5,10 +5,10 @@ import type { HostOutline } from "@triarch/host-files";
 import { workerPackages } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { checkCgroupControllers } from "../src/machine/cgroup-checks.ts";
-import { checkModules, modulesRemedy } from "../src/machine/checks.ts";
-import { checkDiskLatency, checkSurroundings } from "../src/machine/environment-checks.ts";
+import { modulesRemedy } from "../src/machine/checks.ts";
+import { checkModules, checkDiskLatency, checkSurroundings, checkDockerEngine } from "../src/index.ts";
 import { checkProxyVariables } from "../src/machine/outgoing-rules.ts";
-import { checkDockerEngine, checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
+import { checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
 
 const agent: HostOutline = { role: "agent", name: "a1", address: "10.0.0.5", settings: {} };
 const server: HostOutline = { ...agent, role: "server" };

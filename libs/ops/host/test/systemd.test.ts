@@ -5,7 +5,7 @@ import t from "tap";
 import { systemPlatform } from "@triarch/platform";
 import { sentenceLogger } from "@triarch/telemetry";
 import { ServiceNotifier } from "../src/machine/systemd-notify.ts";
-import { startUnit } from "../src/machine/systemd-start.ts";
+import { startUnit } from "../src/index.ts";
 
 async function follow(timeoutMs: number, ...states: string[]) {
   const said: string[] = [];

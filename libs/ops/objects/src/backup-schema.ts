@@ -1,5 +1,5 @@
 // The schema of `spec.backup`, which `kubectl explain cluster.spec.backup` prints.
-import type { BackupSpec } from "@triarch/archive";
+import type { BackupSpec } from "@triarch/archive/internal";
 
 const text = (description: string): object => ({ type: "string", description });
 const flag = (description: string): object => ({ type: "boolean", description });

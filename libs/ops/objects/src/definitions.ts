@@ -1,6 +1,6 @@
 // The kinds of triarch.dev, as ordinary custom resources. They hold no keys: a file appears only as its digest.
-import type { BackupSpec } from "@triarch/archive";
-import type { ResourceRef } from "@triarch/client";
+import type { BackupSpec } from "@triarch/archive/internal";
+import type { ResourceRef } from "@triarch/client/internal";
 import {
   isFileSetting,
   isList,

@@ -1,7 +1,7 @@
 // The balanced address that kubectl uses, with its metrics and health endpoints.
-import { startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { createLogger, createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry";
+import { startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client/internal";
+import type { WithPlatform } from "@triarch/platform";
+import { createLogger, createRegistry, Gauge, startHealthServer, type Registry } from "@triarch/telemetry/internal";
 import { messageOf, OperationError } from "@triarch/operation";
 
 export interface BalancerOptions {
@@ -14,7 +14,7 @@ export interface BalancerOptions {
 /** Runs the balancer in this process. It follows the kubeconfig without closing its port. */
 export async function startBalancer(
   options: BalancerOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<Pick<KubeconfigRelay, "reload" | "close">> {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(options.listen) ?? [];
   if (host === undefined) throw new OperationError("usage", `--listen takes HOST:PORT, not "${options.listen}"`);

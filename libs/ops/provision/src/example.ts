@@ -1,10 +1,10 @@
 // The example that `up` applies: a Service with three web servers that respond with their names.
 import type { Deployment, Pod, Service } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
-import { isPodReadyInRun, type RunPeriod } from "@triarch/host";
-import type { Runtime } from "@triarch/host-files";
-import { localImage } from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { isPodReadyInRun, type RunPeriod } from "@triarch/host/internal";
+import type { Runtime } from "@triarch/host-files/internal";
+import { localImage } from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 const labels = { app: "hello" };
 const key = { namespace: "default", name: "hello" };
@@ -90,7 +90,7 @@ export async function exampleAddress(client: KubeClient): Promise<string> {
 }
 
 /** One request to the Service's address, from this machine. */
-export function requestExample(clusterIp: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string> {
+export function requestExample(clusterIp: string, { platform }: WithPlatform): Promise<string> {
   return new Promise((resolve, reject) => {
     const sent = platform.network.request(
       `http://${clusterIp.includes(":") ? `[${clusterIp}]` : clusterIp}/`,

@@ -1,7 +1,7 @@
 // The agents of a local cluster reach its servers through the bridge, so the machine's firewall has a say.
 import { once } from "node:events";
-import { advertisedApiPort, namespaceName, networks, type ClusterSpec } from "@triarch/host-files";
-import { tryCommand } from "@triarch/machine";
+import { advertisedApiPort, namespaceName, networks, type ClusterSpec } from "@triarch/host-files/internal";
+import { tryCommand } from "@triarch/machine/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 
@@ -16,7 +16,7 @@ socket.on("error", () => process.exit(2)).setTimeout(${probeTimeoutMs}, () => pr
  */
 export async function trustInFirewalld(platform: Platform, bridge: string, isTrusted: boolean): Promise<void> {
   const change = `--${isTrusted ? "change" : "remove"}-interface=${bridge}`;
-  await tryCommand("firewall-cmd", ["--zone=trusted", change], { timeoutMs: 15_000 }, { platform });
+  await tryCommand("firewall-cmd", ["--zone=trusted", change], { timeoutMs: 15_000, platform });
 }
 
 /** Call it before the servers start. @throws OperationError if a firewall is in the way */
@@ -27,7 +27,7 @@ export async function requireAgentsReachServers(platform: Platform, spec: Cluste
   await once(server.listen(advertisedApiPort, address), "listening");
   const enter = ["netns", "exec", namespaceName(spec.clusterId, worker.name)];
   const command = [...enter, process.execPath, "-e", probe, address, String(advertisedApiPort)];
-  const { exitCode } = await tryCommand("ip", command, undefined, { platform });
+  const { exitCode } = await tryCommand("ip", command, { platform });
   await once(server.close(), "close");
   if (exitCode !== 2) return;
   const problem = `this machine's firewall blocks the agents' connections to ${address}:${advertisedApiPort}, on the bridge ${bridge}`;

@@ -1,9 +1,15 @@
 // The machine's side of a cluster with containers: one bridge that is every node's uplink, one network namespace per
 // worker with its own routes and iptables, and the masters' addresses on the bridge. Plans are lists of commands, so that
 // they can be read and tested; all names carry the cluster id.
-import { advertisedApiPort, namespaceName, networks, type ClusterSpec, type WorkerSpec } from "@triarch/host-files";
+import {
+  advertisedApiPort,
+  namespaceName,
+  networks,
+  type ClusterSpec,
+  type WorkerSpec,
+} from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
-import { tryCommand, CommandError, runCommand } from "@triarch/machine";
+import { tryCommand, CommandError, runCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { trustInFirewalld } from "./host-firewall.ts";
 
@@ -115,40 +121,35 @@ function workerTearDownPlan({ clusterId }: ClusterSpec, worker: WorkerSpec): rea
 
 /** Connects one more worker to the bridge. The worker before it may have had its address. */
 export async function setUpWorkerNetwork(platform: Platform, spec: ClusterSpec, worker: WorkerSpec): Promise<void> {
-  for (const [file, ...args] of workerPlan(spec, worker))
-    await runCommand(file, args, { timeoutMs: 15_000 }, { platform });
-  await tryCommand("ip", ["neigh", "flush", "to", worker.ip, "dev", bridgeName(spec.clusterId)], undefined, {
-    platform,
-  });
+  for (const [file, ...args] of workerPlan(spec, worker)) await runCommand(file, args, { timeoutMs: 15_000, platform });
+  await tryCommand("ip", ["neigh", "flush", "to", worker.ip, "dev", bridgeName(spec.clusterId)], { platform });
 }
 
 export async function tearDownWorkerNetwork(platform: Platform, spec: ClusterSpec, worker: WorkerSpec): Promise<void> {
   for (const [file, ...args] of workerTearDownPlan(spec, worker))
-    await tryCommand(file, args, { timeoutMs: 15_000 }, { platform });
+    await tryCommand(file, args, { timeoutMs: 15_000, platform });
 }
 
 /** @throws CommandError of the first command that failed. `tearDownNetwork` removes what was created until then */
 export async function setUpNetwork(platform: Platform, spec: ClusterSpec): Promise<void> {
-  for (const [file, ...args] of setUpPlan(spec)) await runCommand(file, args, { timeoutMs: 15_000 }, { platform });
+  for (const [file, ...args] of setUpPlan(spec)) await runCommand(file, args, { timeoutMs: 15_000, platform });
   await trustInFirewalld(platform, bridgeName(spec.clusterId), true);
   if ((await platform.files.readFile(ipForward, "utf8")).trim() !== "0") return;
-  await runCommand("ip", ["link", "set", bridgeName(spec.clusterId), "alias", enabledForwarding], undefined, {
-    platform,
-  });
+  await runCommand("ip", ["link", "set", bridgeName(spec.clusterId), "alias", enabledForwarding], { platform });
   await platform.files.writeFile(ipForward, "1");
 }
 
 /** Undoes `setUpNetwork`, also a partial one. */
 export async function tearDownNetwork(platform: Platform, spec: ClusterSpec): Promise<void> {
-  const bridge = await tryCommand("ip", ["link", "show", bridgeName(spec.clusterId)], undefined, { platform });
+  const bridge = await tryCommand("ip", ["link", "show", bridgeName(spec.clusterId)], { platform });
   if (bridge.stdout.includes(enabledForwarding)) await platform.files.writeFile(ipForward, "0");
   if (bridge.exitCode === 0) await trustInFirewalld(platform, bridgeName(spec.clusterId), false);
-  for (const [file, ...args] of tearDownPlan(spec)) await tryCommand(file, args, { timeoutMs: 15_000 }, { platform });
+  for (const [file, ...args] of tearDownPlan(spec)) await tryCommand(file, args, { timeoutMs: 15_000, platform });
 }
 
 /** Cluster ids of triarch bridges on this machine. */
 export async function bridgesPresent(platform: Platform): Promise<readonly string[]> {
-  const listed = await tryCommand("ip", ["-o", "link", "show", "type", "bridge"], undefined, { platform });
+  const listed = await tryCommand("ip", ["-o", "link", "show", "type", "bridge"], { platform });
   if (listed.exitCode !== 0) throw new CommandError("ip link show", listed);
   return [...listed.stdout.matchAll(/: tri([0-9a-f]{6})[:@]/g)].map((match) => match[1] ?? "");
 }

@@ -1,15 +1,15 @@
 // Loads an image archive into the runtime of this machine's nodes, for machines without a registry.
 import { resolve } from "node:path";
-import { criEndpointOf, type Topology } from "@triarch/host-files";
-import { dockerClient, dockerVersion, loadDockerImages, systemCriEndpoint } from "@triarch/machine";
+import { criEndpointOf, type Topology } from "@triarch/host-files/internal";
+import { dockerClient, dockerVersion, loadDockerImages, systemCriEndpoint } from "@triarch/machine/internal";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 /** @returns the runtimes that have the images now. @throws OperationError */
 export async function importImage(
   topology: Topology,
   file: string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly string[]> {
   const { runtime, workers } = topology;
   if ((await platform.files.stat(file).catch(() => undefined))?.isFile() !== true) {

@@ -1,9 +1,13 @@
-export { startBalancer, type BalancerOptions } from "./balancer.ts";
-export { exampleStateOf, requestExample } from "./example.ts";
-export { setUpPlan, tearDownPlan } from "./host-network.ts";
-export { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "./local-members.ts";
-export { runLocalSupervisor, type LocalPlan } from "./local-supervisor.ts";
-export { startLocalCluster, type LocalClusterOptions, type RunningCluster } from "./start-cluster.ts";
-export { takeDown } from "./take-down.ts";
-export { importImage } from "./import-image.ts";
-export { kubeconfigForCaller, sudoKubeconfigPath } from "./sudo-kubeconfig.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export {
+  addLocalMember,
+  importImage,
+  removeLocalMember,
+  replaceLocalMember,
+  requestExample,
+  runLocalSupervisor,
+  startBalancer,
+  startLocalCluster,
+  takeDown,
+} from "./compat/platform.ts";

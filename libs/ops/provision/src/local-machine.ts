@@ -1,7 +1,7 @@
 // Presents a local cluster to the reconciler: each master and worker of cluster.json is one host.
-import { serversOf } from "@triarch/access";
+import { serversOf } from "@triarch/access/internal";
 import { assertDefined } from "@triarch/base";
-import type { Machine } from "@triarch/host";
+import type { Machine } from "@triarch/host/internal";
 import {
   ensureCredentials,
   idsOf,
@@ -14,7 +14,7 @@ import {
   type ClusterPaths,
   type ClusterSpec,
   type Topology,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { firstIncarnation, type DesiredHost, type HostChange, type Membership } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 
@@ -68,16 +68,11 @@ export class LocalMachine implements Machine {
   }
 
   renewCertificates({ rotate }: { readonly rotate: boolean }): Promise<void> {
-    return ensureCredentials(
-      this.topology,
-      this.#platform.clock.nowMs(),
-      { force: rotate },
-      { platform: this.#platform },
-    );
+    return ensureCredentials(this.topology, this.#platform.clock.nowMs(), { force: rotate, platform: this.#platform });
   }
 
   async writeFiles(): Promise<void> {
-    await ensureCredentials(this.topology, this.#platform.clock.nowMs(), undefined, { platform: this.#platform });
+    await ensureCredentials(this.topology, this.#platform.clock.nowMs(), { platform: this.#platform });
     await this.#filesChanged();
   }
 

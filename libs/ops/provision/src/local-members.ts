@@ -1,10 +1,10 @@
 // `member add`, `remove` and `replace` on a local cluster: checks that the change is safe, passes it to the supervisor,
 // and waits for the result. An interrupted command changes nothing, because the supervisor finishes the change.
-import type { ClusterView, MemberAccess, MemberView } from "@triarch/access";
-import { peerUrlOf, type ClusterPaths, type ClusterSpec, type MasterSpec } from "@triarch/host-files";
+import type { ClusterView, MemberAccess, MemberView } from "@triarch/access/internal";
+import { peerUrlOf, type ClusterPaths, type ClusterSpec, type MasterSpec } from "@triarch/host-files/internal";
 import { OperationError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { storeAllowanceMs } from "./store-allowance.ts";
 import { waitForHosts } from "./wait.ts";
 
@@ -23,7 +23,7 @@ export async function addLocalMember(
   cluster: LocalCluster,
   name: string,
   { promote, logLevel }: { readonly promote: boolean; readonly logLevel?: string | undefined },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   const supervisor = await requireSupervisor(platform, cluster.paths);
   if (!cluster.spec.masters.some((master) => master.name === name)) requireRoomForLearner(await cluster.access.view());
@@ -38,7 +38,7 @@ export async function removeLocalMember(
   cluster: LocalCluster,
   { name }: MasterSpec,
   { deleteData }: { readonly deleteData: boolean },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   const { access, progress } = cluster;
   const supervisor = await requireSupervisor(platform, cluster.paths);
@@ -54,7 +54,7 @@ export async function replaceLocalMember(
   cluster: LocalCluster,
   { name }: MasterSpec,
   { deleteData, logLevel }: { readonly deleteData: boolean; readonly logLevel?: string | undefined },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   const supervisor = await requireSupervisor(platform, cluster.paths);
   const view = await cluster.access.view();

@@ -1,9 +1,9 @@
 // The background process of `triarch up`: the supervisor, with the balancer for kubectl inside it.
-import { supervise, type Supervised } from "@triarch/host";
-import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-files";
+import { supervise, type Supervised } from "@triarch/host/internal";
+import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { supervisorLogger, type Supervisor } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { supervisorLogger, type Supervisor } from "@triarch/supervisor/internal";
 import { startBalancer } from "./balancer.ts";
 import { LocalMachine } from "./local-machine.ts";
 import { localWorkers } from "./local-workers.ts";
@@ -19,10 +19,7 @@ export interface LocalPlan {
 }
 
 /** Runs until a shutdown request, a signal, or the exit of a parent that has not detached. */
-export async function runLocalSupervisor(
-  planFile: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function runLocalSupervisor(planFile: string, { platform }: WithPlatform): Promise<void> {
   const { dataDir, logLevel, mastersOnly } = JSON.parse(await platform.files.readFile(planFile, "utf8")) as LocalPlan;
   const paths = clusterPaths(dataDir);
   const spec = await requireClusterSpec(paths, { platform });

@@ -1,6 +1,6 @@
 // The `local` provider of NodePools: a machine is one more worker in cluster.json, which the reconciler then starts.
 import type { MachineRequest, WorkerProvider } from "@triarch/cluster-controllers";
-import { cleanUpNodes, type Reconciler } from "@triarch/host";
+import { cleanUpNodes, type Reconciler } from "@triarch/host/internal";
 import {
   limits,
   localTopology,
@@ -9,7 +9,7 @@ import {
   workerInSlot,
   type ClusterSpec,
   type WorkerSpec,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { setUpWorkerNetwork, tearDownWorkerNetwork } from "./host-network.ts";

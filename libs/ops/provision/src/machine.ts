@@ -1,6 +1,6 @@
 // Makes the machine ready for a cluster: chooses the runtime, installs what is missing, starts Docker or the workers'
 // containerd, and builds the local image.
-import type { ClusterPaths, Runtime, Topology, WorkerPlan } from "@triarch/host-files";
+import type { ClusterPaths, Runtime, Topology, WorkerPlan } from "@triarch/host-files/internal";
 import {
   dockerClient,
   dockerVersion,
@@ -15,7 +15,7 @@ import {
   startDockerEngine,
   workerPackages,
   type SystemPackage,
-} from "@triarch/machine";
+} from "@triarch/machine/internal";
 import { OperationError, type Progress } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

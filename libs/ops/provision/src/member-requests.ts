@@ -1,6 +1,6 @@
 // The supervisor's side of `member add`, `remove` and `replace`. It changes only the desired state: cluster.json, the
 // bridge's addresses and the stores' folders. The reconciler does the rest, as it does on a server.
-import type { Reconciler } from "@triarch/host";
+import type { Reconciler } from "@triarch/host/internal";
 import {
   configFileOf,
   limits,
@@ -11,11 +11,11 @@ import {
   type ClusterPaths,
   type ClusterSpec,
   type MasterSpec,
-} from "@triarch/host-files";
-import { runCommand } from "@triarch/machine";
+} from "@triarch/host-files/internal";
+import { runCommand } from "@triarch/machine/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import type { SupervisorOptions } from "@triarch/supervisor";
+import type { SupervisorOptions } from "@triarch/supervisor/internal";
 import { bridgeName } from "./host-network.ts";
 import { withPinnedIds, type LocalMachine } from "./local-machine.ts";
 
@@ -78,12 +78,9 @@ async function addMaster(
   const master = { ...nextMaster(spec, name), staysLearner: promote === false || undefined };
   await requireFreePorts(masterPorts(master), { platform });
   if (master.advertiseIp !== undefined) {
-    await runCommand(
-      "ip",
-      ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)],
-      undefined,
-      { platform },
-    );
+    await runCommand("ip", ["addr", "replace", `${master.advertiseIp}/24`, "dev", bridgeName(spec.clusterId)], {
+      platform,
+    });
   }
   const masters = [...spec.masters, master].sort((left, right) => slotOf(spec, left) - slotOf(spec, right));
   machine.masterLogLevels.set(name, logLevel);

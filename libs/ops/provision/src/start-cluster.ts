@@ -15,11 +15,11 @@ import {
   type ClusterPaths,
   type ClusterSpec,
   type Runtime,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import type { Settings } from "@triarch/host-plan";
 import { OperationError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { startSupervisor, SupervisorClient, type SupervisorHandle } from "@triarch/supervisor/internal";
 import { requireAgentsReachServers } from "./host-firewall.ts";
 import { bridgeName, bridgesPresent, setUpNetwork, tearDownNetwork } from "./host-network.ts";
 import type { LocalPlan } from "./local-supervisor.ts";
@@ -50,7 +50,7 @@ export async function startLocalCluster(
   options: LocalClusterOptions,
   progress: Progress,
   signal: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<RunningCluster | undefined> {
   const spec = await provision(platform, options, progress);
   if (spec === undefined) return undefined;
@@ -122,7 +122,7 @@ async function provision(
 
   const topology = localTopology(spec, paths);
   await progress.step("Certificates and configuration", () =>
-    ensureCredentials(topology, platform.clock.nowMs(), undefined, { platform }),
+    ensureCredentials(topology, platform.clock.nowMs(), { platform }),
   );
   if (runtime !== "hollow") {
     await progress.step(

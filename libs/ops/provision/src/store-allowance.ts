@@ -1,6 +1,6 @@
 // A master reads its whole store when it starts, and a new member receives all of it, so the waits for both grow with it.
 import { join } from "node:path";
-import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
+import type { ClusterPaths, ClusterSpec } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 
 /** Generous, because the files are compressed and all masters share one machine. */

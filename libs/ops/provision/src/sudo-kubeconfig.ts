@@ -1,5 +1,5 @@
 // After `sudo triarch up` the data directory is root's alone, and kubectl runs as the user.
-import type { ClusterPaths } from "@triarch/host-files";
+import type { ClusterPaths } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 
 /** Beside the data directory. */

@@ -1,14 +1,10 @@
-import { cleanUpNodes } from "@triarch/host";
-import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/host-files";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { cleanUpNodes } from "@triarch/host/internal";
+import { localTopology, type ClusterPaths, type ClusterSpec } from "@triarch/host-files/internal";
+import type { WithPlatform } from "@triarch/platform";
 import { tearDownNetwork } from "./host-network.ts";
 
 /** Removes what a stopped local cluster leaves on the machine: containers, iptables rules, namespaces and the bridge. */
-export async function takeDown(
-  spec: ClusterSpec,
-  paths: ClusterPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function takeDown(spec: ClusterSpec, paths: ClusterPaths, { platform }: WithPlatform): Promise<void> {
   if (spec.runtime === "hollow") return;
   await cleanUpNodes(localTopology(spec, paths), { platform });
   await tearDownNetwork(platform, spec);

@@ -1,9 +1,9 @@
 // Waits until a local cluster can be used, and reports each stage.
-import { connectWith } from "@triarch/access";
+import { connectWith } from "@triarch/access/internal";
 import type { Lease } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { isInRun } from "@triarch/host";
-import type { ClusterPaths, ClusterSpec } from "@triarch/host-files";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { isInRun } from "@triarch/host/internal";
+import type { ClusterPaths, ClusterSpec } from "@triarch/host-files/internal";
 import type { Progress, Step } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { applyExample, exampleAddress, exampleState, requestExample } from "./example.ts";
@@ -33,7 +33,7 @@ export async function waitUntilUp(platform: Platform, cluster: StartingCluster, 
         .map(({ name }) => `${name} leads`)
         .join(),
   );
-  const client = await connectWith(paths.kubeconfig, "triarch-up", 5_000, { platform });
+  const client = await connectWith(paths.kubeconfig, "triarch-up", { requestTimeoutMs: 5_000, platform });
   try {
     await progress.step(
       "Scheduler and controller manager",

@@ -1,9 +1,15 @@
 // Waits for a cluster to come up. The unmet condition is shown as progress, and named in the error on a timeout.
-import type { ClusterPaths } from "@triarch/host-files";
+import type { ClusterPaths } from "@triarch/host-files/internal";
 import type { HostReport } from "@triarch/host-plan";
 import { messageOf, OperationError, type Step } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure, logTail, requireNoCrashLoop, SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
+import {
+  HttpFailure,
+  logTail,
+  requireNoCrashLoop,
+  SupervisorClient,
+  type ProcessStatus,
+} from "@triarch/supervisor/internal";
 
 const lookIntervalMs = 100;
 

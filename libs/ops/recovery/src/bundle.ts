@@ -1,6 +1,6 @@
 // Reads and writes the files that a bundle carries beside its snapshot.
 import { join } from "node:path";
-import { readBundle, type Attachments } from "@triarch/backup";
+import { readBundle, type Attachments } from "@triarch/backup/internal";
 import { decodeText, utf8Text } from "@triarch/base";
 import { combineConfigurations, parseEncryptionConfiguration, type EncryptionConfiguration } from "@triarch/encryption";
 import {
@@ -12,16 +12,16 @@ import {
   secretsKeysText,
   type BundleManifest,
   type DirectoryOf,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { decodeLedger, type LedgerEntry } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { decodeLedger, type LedgerEntry } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
 export function collectAttachments(
   { paths, spec }: DirectoryOf<"local" | "server">,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<Attachments> {
   return readBundle(describeBundle(spec, paths.root), { platform });
 }

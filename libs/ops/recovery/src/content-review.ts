@@ -2,7 +2,7 @@
 import { isProtobuf } from "@triarch/api";
 import { listAt, objectAt, parseIpRange } from "@triarch/apimachinery";
 import type { EncryptionConfiguration } from "@triarch/encryption";
-import type { RowReview } from "@triarch/etcd-server";
+import type { RowReview } from "@triarch/etcd-server/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { RowValidator } from "./row-validator.ts";

@@ -1,6 +1,6 @@
 // What differs, for a recovery, between the directory of a local cluster and that of an installed server.
-import { serversOf } from "@triarch/access";
-import { ownEndpoint, type DirectoryOf } from "@triarch/host-files";
+import { serversOf } from "@triarch/access/internal";
+import { ownEndpoint, type DirectoryOf } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 import { localTarget, serverTarget, type Target } from "./target.ts";

@@ -14,7 +14,7 @@ import {
   type HistoryChoice,
   type RestoreTarget,
   type Snapshot,
-} from "@triarch/archive";
+} from "@triarch/archive/internal";
 import { OperationError, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import type { SourceOptions } from "./source.ts";

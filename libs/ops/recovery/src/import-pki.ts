@@ -2,7 +2,7 @@
 import { createPrivateKey } from "node:crypto";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
-import { isMatchingPair } from "@triarch/pki";
+import { isMatchingPair } from "@triarch/pki/internal";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 

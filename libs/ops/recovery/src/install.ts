@@ -1,5 +1,5 @@
 // Builds new stores beside the old ones, then switches to them in one crash-safe step.
-import { commitReplacement, keptFolders } from "@triarch/backup";
+import { commitReplacement, keptFolders } from "@triarch/backup/internal";
 import { confinedPath } from "@triarch/base";
 import {
   copyDatabase,
@@ -7,10 +7,10 @@ import {
   restoreIntoDataDir,
   type RestoreOptions,
   type RestoreResult,
-} from "@triarch/etcd-server";
-import { writeStoreTag } from "@triarch/host-files";
+} from "@triarch/etcd-server/internal";
+import { writeStoreTag } from "@triarch/host-files/internal";
 import type { Settings } from "@triarch/host-plan";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
 import type { Target } from "./target.ts";
@@ -77,8 +77,7 @@ export async function installStores(
     const spec = { ...description.spec, settings: { ...description.spec.settings, ...changes.settings } };
     files.set(description.file, `${JSON.stringify(spec, undefined, 2)}\n`);
   }
-  for (const [path, content] of files)
-    await writePrivateFile(confinedPath(staged, path), content, undefined, { platform });
+  for (const [path, content] of files) await writePrivateFile(confinedPath(staged, path), content, { platform });
   const install = [...stores.map((store) => memberDataDir(store).root), ...files.keys()];
   const remove = [...(await storeFolders(platform, root)), ...(changes.remove ?? [])].filter(
     (path) => !install.includes(path),

@@ -1,8 +1,8 @@
 // The running members of a cluster, through their etcd ports.
-import type { ClusterConnection } from "@triarch/access";
-import { writeChunks, type WriteLimits } from "@triarch/backup";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { writeChunks, type WriteLimits } from "@triarch/backup/internal";
 import { utf8 } from "@triarch/base";
-import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
+import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc/internal";
 import type { StatusResponse } from "@triarch/etcd-proto";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
@@ -67,6 +67,6 @@ export function downloadSnapshot(
   limits: WriteLimits,
 ): Promise<number> {
   return withMember(access, member, (client) =>
-    writeChunks(file, client.snapshot(limits.signal), limits, { platform: access.platform }),
+    writeChunks(file, client.snapshot(limits.signal), { ...limits, platform: access.platform }),
   );
 }

@@ -1,7 +1,7 @@
 // The requests of a namespace restore, on untyped objects whose int64 fields stay exact.
 import { isObject, listAt, parseExactJson, textAt, type JsonObject } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import { OperationError } from "@triarch/operation";
 import type { SavedObject } from "./namespace-plan.ts";
 import { metadataField } from "./stored-objects.ts";

@@ -8,11 +8,11 @@ import {
   type ChangeSource,
   type History,
   type Snapshot,
-} from "@triarch/archive";
+} from "@triarch/archive/internal";
 import { fromByteString, toByteString, utf8, utf8Text } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
 import { hasFailed, messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { requireHistory } from "./history-choice.ts";
 import { diffObjects } from "./object-diff.ts";
 import { parseTime, systemNow } from "./point-options.ts";
@@ -73,13 +73,12 @@ export async function objectHistory(
   location: string,
   { type, name }: { readonly type: string; readonly name: string },
   options: HistoryOptions,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<readonly HistoryEntry[]> {
   const since = options.since === undefined ? undefined : parseTime(options.since, systemNow({ platform }));
   if (since?.assumption !== undefined) options.note?.(since.assumption);
   try {
-    using archive = await openArchive(location, options, signal, { platform });
+    using archive = await openArchive(location, options, { signal, platform });
     const tracker = new Tracker({ type, name, namespace: options.namespace });
     const reached = new Map<string | undefined, number>();
     const failures: unknown[] = [];
@@ -122,7 +121,10 @@ async function follow(
   tracker: Tracker,
   options: HistoryOptions,
 ): Promise<number> {
-  await using snapshot = await openObjects(archive.folder.locationOf(base.name), options, archive.signal, { platform });
+  await using snapshot = await openObjects(archive.folder.locationOf(base.name), options, {
+    signal: archive.signal,
+    platform,
+  });
   await tracker.compareWith(snapshot, base);
   try {
     const point = await readChanges(

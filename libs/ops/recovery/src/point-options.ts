@@ -1,9 +1,9 @@
 // The flags that name a point in an archive: --to-time, --to-revision and --latest.
 /// <reference lib="esnext.temporal" />
-import type { RestoreTarget } from "@triarch/archive";
+import type { RestoreTarget } from "@triarch/archive/internal";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { splitTime } from "./time-formats.ts";
 
 export interface PointOptions {
@@ -32,7 +32,7 @@ export interface ParsedTime {
 const futureMsMax = 60_000;
 const unitWords = /\s*(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)(?:ou)?r|(d)ay|(w)eek)s?\b/g;
 
-export function systemNow({ platform = systemPlatform }: OnPlatform = {}): Now {
+export function systemNow({ platform }: WithPlatform): Now {
   return { nowMs: platform.clock.nowMs(), zone: Temporal.Now.timeZoneId() };
 }
 

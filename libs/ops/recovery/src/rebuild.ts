@@ -1,5 +1,5 @@
 // The steps that recover and repair share.
-import type { AdminAccess } from "@triarch/access";
+import type { AdminAccess } from "@triarch/access/internal";
 import { OperationError, type Progress } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { installStores, stageStores } from "./install.ts";
@@ -40,7 +40,7 @@ export async function rebuild(
   source: RebuildSource,
 ): Promise<Rebuilt> {
   const { operation, file, progress, signal } = source;
-  await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch }, { platform });
+  await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch, platform });
   const { snapshotRevision } = await progress.step("Writing the new store", () =>
     stageStores(platform, workspace, target, { file: snapshot.file, onProgress: () => signal?.throwIfAborted() }),
   );

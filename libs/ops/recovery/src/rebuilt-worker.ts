@@ -1,7 +1,7 @@
 // Whether a server that is rebuilt from a backup runs pods. The settings in a backup are those of the server that wrote
 // it, which need not be the one that is rebuilt.
 import type { BboltReader } from "@triarch/bbolt";
-import { liveRows } from "@triarch/etcd-server";
+import { liveRows } from "@triarch/etcd-server/internal";
 import type { Settings } from "@triarch/host-plan";
 
 const nodePrefix = "/registry/minions/";

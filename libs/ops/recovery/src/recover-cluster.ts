@@ -1,11 +1,11 @@
 // Rebuilds a cluster that has lost its quorum from the most recent survivor.
 import { join } from "node:path";
-import { openAdminAccess } from "@triarch/access";
-import { salvageMember } from "@triarch/etcd-server";
-import { requireDataDirectory } from "@triarch/host-files";
+import { openAdminAccess } from "@triarch/access/internal";
+import { salvageMember } from "@triarch/etcd-server/internal";
+import { requireDataDirectory } from "@triarch/host-files/internal";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+import type { WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { downloadSnapshot } from "./live-members.ts";
 import { deploymentOf } from "./deployment.ts";
 import {
@@ -35,7 +35,7 @@ export type RecoveryResult = { readonly kind: "resumed" } | (Rebuilt & RecoveryP
 export async function recoverCluster(
   dataDir: string,
   options: RebuildOptions<RecoveryPlan>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<RecoveryResult> {
   const { progress, confirm, signal } = options;
   await using workspace = await openWorkspace(platform, dataDir);

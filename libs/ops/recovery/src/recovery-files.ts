@@ -8,13 +8,13 @@ import {
   type PolicyState,
   type RecoveryContent,
   type RecoveryFile,
-} from "@triarch/archive";
-import { cipherOf, protectionOf, type Attachments } from "@triarch/backup";
+} from "@triarch/archive/internal";
+import { cipherOf, protectionOf, type Attachments } from "@triarch/backup/internal";
 import { utf8 } from "@triarch/base";
-import { keyringName } from "@triarch/host-files";
+import { keyringName } from "@triarch/host-files/internal";
 import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { encodeLedger, mergeLedgers } from "@triarch/pki";
+import { encodeLedger, mergeLedgers } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, bundledLedger, readManifest } from "./bundle.ts";
 
@@ -46,7 +46,7 @@ export async function readRecoveryFiles(
   const all = archive.catalog.recoveryFiles().sort((left, right) => ageOf(left) - ageOf(right));
   const [newest] = all;
   if (newest === undefined || archive.keyFile === undefined) return undefined;
-  const cipher = await protectionOf(archive.keyFile, undefined, { platform }).then(cipherOf, () => "age");
+  const cipher = await protectionOf(archive.keyFile, { platform }).then(cipherOf, () => "age");
   const candidates = all.filter((file) => file.cipher === cipher);
   const ofSeries = candidates.filter((file) => file.series === series).slice(0, ofSeriesMax);
   const ofHistories = [...Map.groupBy(candidates, ageOf).values()].flatMap((files) => files.slice(0, 1));

@@ -1,10 +1,10 @@
 // Rebuilds the damaged store of a cluster that has one voter.
 import { join } from "node:path";
-import { openAdminAccess } from "@triarch/access";
-import { salvageMember, type StoreMember } from "@triarch/etcd-server";
-import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files";
+import { openAdminAccess } from "@triarch/access/internal";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server/internal";
+import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files/internal";
 import { messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { deploymentOf, type Deployment } from "./deployment.ts";
 import {
   rebuild,
@@ -36,7 +36,7 @@ export type RepairResult =
 export async function repairStore(
   dataDir: string,
   options: RebuildOptions<RepairPlan>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<RepairResult> {
   const { progress, confirm, signal } = options;
   await using workspace = await openWorkspace(platform, dataDir);

@@ -1,7 +1,7 @@
 // `triarch snapshot restore` of a whole cluster, in place or into an empty directory.
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { openAdminAccess } from "@triarch/access";
+import { openAdminAccess } from "@triarch/access/internal";
 import { guardNamespace, rosterName } from "@triarch/apimachinery";
 import {
   newClusterSpec,
@@ -11,10 +11,10 @@ import {
   type ClusterSpec,
   type DirectoryOf,
   type Runtime,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
 import { bytesText, isCode, OperationError, printable, usageError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { bundledSettings, encryptionConfiguration, readManifest } from "./bundle.ts";
 import { ContentReview } from "./content-review.ts";
 import { settingsOfCopy } from "./copy/copy-configuration.ts";
@@ -62,8 +62,7 @@ export async function restoreCluster(
   location: string,
   options: ClusterRestoreOptions,
   progress: Progress,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<string> {
   const given = settingsFromFlags(options, ["name", "advertise-address", "cluster-cidr", "quota-backend-bytes"]);
   await using workspace = await openWorkspace(platform, options.dataDir);
@@ -82,8 +81,7 @@ export async function restoreCluster(
       openSnapshot(
         location,
         { ...options, quotaBackendBytes },
-        { scratchDir: workspace.scratch, signal, onProgress: (size) => step.detail(bytesText(size)) },
-        { platform },
+        { scratchDir: workspace.scratch, signal, onProgress: (size) => step.detail(bytesText(size)), platform },
       ),
     ({ source }) => bytesText(source.sizeBytes),
   );

@@ -1,9 +1,9 @@
 // Recreates the missing objects of one namespace through the API, so validation and admission apply, and compares the
 // result with the backup. Objects that existed before are left as they are, which makes the command safe to repeat.
-import { openCluster } from "@triarch/access";
+import { openCluster } from "@triarch/access/internal";
 import type { JsonObject } from "@triarch/apimachinery";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { NamespaceApi } from "./namespace-api.ts";
 import { compareNamespace } from "./namespace-comparison.ts";
 import { restoreManager } from "./namespace-managers.ts";
@@ -46,8 +46,7 @@ export async function restoreNamespace(
   file: string,
   options: NamespaceRestoreOptions,
   report: (outcome: ObjectOutcome) => void,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<{ readonly failed: number }> {
   const access = await openCluster(options, { platform });
   const backup = await readNamespace(platform, file, options, report, signal);
@@ -107,7 +106,7 @@ async function readNamespace(
   report: (outcome: ObjectOutcome) => void,
   signal?: AbortSignal,
 ): Promise<SavedNamespace> {
-  await using snapshot = await openObjects(file, options, signal, { platform });
+  await using snapshot = await openObjects(file, options, { signal, platform });
   const read = async (select: Parameters<SnapshotObjects["rows"]>[0]): Promise<readonly SavedObject[]> => {
     const items: SavedObject[] = [];
     for await (const row of snapshot.rows(select)) {

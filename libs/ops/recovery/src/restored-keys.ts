@@ -2,8 +2,14 @@
 // replaced since, and it loses no key of Secrets and no revocation.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import type { Attachments } from "@triarch/backup";
-import { keyringName, readKeyring, rootCredentials, secretsKeysIn, type DirectoryOf } from "@triarch/host-files";
+import type { Attachments } from "@triarch/backup/internal";
+import {
+  keyringName,
+  readKeyring,
+  rootCredentials,
+  secretsKeysIn,
+  type DirectoryOf,
+} from "@triarch/host-files/internal";
 import {
   emptyKeyring,
   isEmptyKeyring,
@@ -12,7 +18,7 @@ import {
   type Keyring,
   type SecretsKeys,
 } from "@triarch/host-plan";
-import { encodeLedger, readLedger } from "@triarch/pki";
+import { encodeLedger, readLedger } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, readManifest } from "./bundle.ts";
 import { keyringOfCopy } from "./copy/copy-configuration.ts";

@@ -1,8 +1,8 @@
 // The --s3-* flags.
 import { resolve } from "node:path";
-import type { S3Location } from "@triarch/backup";
+import type { S3Location } from "@triarch/backup/internal";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 export interface S3Options {
   readonly s3Endpoint?: string | undefined;
@@ -16,8 +16,7 @@ export interface S3Options {
 export function s3Location(
   url: string,
   options: S3Options,
-  kept: Partial<S3Location> = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, kept = {} }: WithPlatform & { readonly kept?: Partial<S3Location> | undefined },
 ): S3Location {
   const { s3Endpoint, s3Region, s3CredentialsFile, s3CaFile, s3Addressing } = options;
   // The environment is resolved here, because the masters that follow a schedule have a different one.
@@ -38,11 +37,10 @@ export function s3Location(
 export function s3Object(
   url: string,
   options: S3Options,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): { readonly location: S3Location; readonly name: string } {
   const [, folder, name] = /^(s3:\/\/.+)\/([^/]+)$/.exec(url) ?? [];
-  if (folder !== undefined && name !== undefined)
-    return { location: s3Location(folder, options, undefined, { platform }), name };
+  if (folder !== undefined && name !== undefined) return { location: s3Location(folder, options, { platform }), name };
   throw new OperationError("notFound", `${url} names no object`, {
     remedy: "use s3://BUCKET/PATH/NAME, or pass --latest; `triarch snapshot list --s3-url` shows the names",
   });

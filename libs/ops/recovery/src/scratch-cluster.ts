@@ -1,20 +1,20 @@
 // A disposable copy of a cluster on loopback. Only masters run, so no controller or kubelet acts on the copied objects.
-import { openAdminAccess, type AdminAccess } from "@triarch/access";
-import { hostPorts, isFree, newClusterSpec, requireDataDirectory } from "@triarch/host-files";
+import { openAdminAccess, type AdminAccess } from "@triarch/access/internal";
+import { hostPorts, isFree, newClusterSpec, requireDataDirectory } from "@triarch/host-files/internal";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { LocalPlan } from "@triarch/provision";
-import { startSupervisor } from "@triarch/supervisor";
+import type { WithPlatform } from "@triarch/platform";
+import type { LocalPlan } from "@triarch/provision/internal";
+import { startSupervisor } from "@triarch/supervisor/internal";
 
 const portAttemptsMax = 20;
 const readyTimeoutMs = 120_000;
 
 /** A base port whose derived ports are all free, below the ephemeral and node port ranges. */
-export async function freeBasePort(masters: number, { platform = systemPlatform }: OnPlatform = {}): Promise<number> {
+export async function freeBasePort(masters: number, { platform }: WithPlatform): Promise<number> {
   for (let attempt = 0; attempt < portAttemptsMax; attempt++) {
     const basePort = 25_000 + platform.random.int(4_900);
     const ports = hostPorts(newClusterSpec({ masters, workers: 0, runtime: "hollow", basePort }, { platform }));
-    if ((await Promise.all(ports.map((port) => isFree(port, undefined, { platform })))).every(Boolean)) return basePort;
+    if ((await Promise.all(ports.map((port) => isFree(port, { platform })))).every(Boolean)) return basePort;
   }
   throw new OperationError("portInUse", "found no free ports for the scratch cluster between 25000 and 30000");
 }
@@ -24,7 +24,7 @@ export async function startMasters(
   dataDir: string,
   cleanup: AsyncDisposableStack,
   signal: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<AdminAccess> {
   const { paths } = await requireDataDirectory(dataDir, ["local"], { platform });
   const plan: LocalPlan = { dataDir: paths.root, mastersOnly: true };

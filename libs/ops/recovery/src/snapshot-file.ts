@@ -8,9 +8,9 @@ import {
   unpackSnapshot,
   type UnpackedSnapshot,
   type UnpackOptions,
-} from "@triarch/backup";
+} from "@triarch/backup/internal";
 import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
-import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server";
+import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server/internal";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
@@ -49,9 +49,7 @@ export async function openSnapshotFile(
       unpacking,
       { platform },
     );
-    const source = cleanup.adopt(await openSnapshotSource(unpacked.file, undefined, { platform }), (opened) =>
-      opened.close(),
-    );
+    const source = cleanup.adopt(await openSnapshotSource(unpacked.file, { platform }), (opened) => opened.close());
     if (options.skipHashCheck !== true) await verifyChecksum(location, source);
     const reader = await openBbolt(source);
     const resources = cleanup.move();
@@ -82,7 +80,7 @@ async function download(
   unpacking: UnpackOptions,
 ): Promise<string> {
   const { location, name } = s3Object(url, options, { platform });
-  using folder = await openS3Folder(location, unpacking.signal, { platform });
+  using folder = await openS3Folder(location, { signal: unpacking.signal, platform });
   const file = join(unpacking.scratchDir, "download");
   await folder.download(name, file, unpacking);
   return file;

@@ -1,16 +1,16 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
 import { join } from "node:path";
-import { openAdminAccess, openCluster } from "@triarch/access";
+import { openAdminAccess, openCluster } from "@triarch/access/internal";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
-import { largeTemporaryDirectory } from "@triarch/backup";
+import { largeTemporaryDirectory } from "@triarch/backup/internal";
 import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
-import { liveRows, type LiveRow } from "@triarch/etcd-server";
-import { inspectDataDirectory, readKeyring } from "@triarch/host-files";
+import { liveRows, type LiveRow } from "@triarch/etcd-server/internal";
+import { inspectDataDirectory, readKeyring } from "@triarch/host-files/internal";
 import { withSecretsKeys } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { Abortable, WithPlatform } from "@triarch/platform";
 import { bundledKeyring, encryptionConfiguration, withKeyring } from "./bundle.ts";
 import { downloadSnapshot, newestMember } from "./live-members.ts";
 import { openSnapshot, type SourceOptions } from "./source.ts";
@@ -41,8 +41,7 @@ export interface SnapshotObjects extends AsyncDisposable {
 export async function openObjects(
   location: string | undefined,
   options: ObjectSourceOptions,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<SnapshotObjects> {
   await using cleanup = new AsyncDisposableStack();
   const { dataDir = ".", kubeconfig } = options;
@@ -61,7 +60,7 @@ export async function openObjects(
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
   const { reader, attachments, recovery } = cleanup.use(
-    await openSnapshot(file, location === undefined ? {} : options, { signal }, { platform }),
+    await openSnapshot(file, location === undefined ? {} : options, { signal, platform }),
   );
   const directory =
     options.dataDir === undefined || remote !== undefined

@@ -19,10 +19,10 @@ import {
   type ReachedPoint,
   type RestoreTarget,
   type Snapshot,
-} from "@triarch/archive";
-import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup";
+} from "@triarch/archive/internal";
+import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup/internal";
 import { durationText, hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
 import { historiesByAge, requireHistory, requireUnmixed } from "./history-choice.ts";
 import { namesPoint, systemNow, targetOf, type PointOptions } from "./point-options.ts";
@@ -73,8 +73,7 @@ const basesMax = 3;
 export async function openSnapshot(
   location: string,
   options: SourceOptions,
-  context: OpenContext = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...context }: WithPlatform & OpenContext,
 ): Promise<OpenSnapshot> {
   const found = isS3Url(location) ? undefined : await platform.files.stat(location).catch(() => undefined);
   if (!namesPoint(options) && found?.isDirectory() !== true) return openOneFile(platform, location, options, context);
@@ -83,7 +82,7 @@ export async function openSnapshot(
   const { note = () => undefined } = options;
   const target = targetOf(options, systemNow({ platform }), note);
   try {
-    using archive = await openArchive(location, options, context.signal, { platform });
+    using archive = await openArchive(location, options, { signal: context.signal, platform });
     const choice = await requireHistory(platform, archive, target, options);
     const bases = basesFor(archive.catalog, target, options.history);
     const [{ series }] = bases;
@@ -118,9 +117,9 @@ async function openOneFile(
   if (named === undefined && upgradedAtMs === undefined) return openSnapshotFile(platform, file, options, context);
   const cluster = named === undefined ? options.cluster : clusterOfSeries(named);
   const location = dirname(file);
-  using archive = await openArchive(location, { ...options, cluster }, context.signal, {
-    platform,
-  }).catch((error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`));
+  using archive = await openArchive(location, { ...options, cluster }, { signal: context.signal, platform }).catch(
+    (error: unknown) => void options.note?.(`the backups beside it are not used: ${messageOf(error)}`),
+  );
   if (archive === undefined) return openSnapshotFile(platform, file, options, context);
   const series = named ?? seriesAt(archive.catalog, upgradedAtMs ?? 0);
   const choice = choiceOfFile(archive.catalog, series);
@@ -188,13 +187,12 @@ async function scratchFolder(platform: Platform, { scratchDir = largeTemporaryDi
 export async function openArchive(
   location: string,
   options: SourceOptions,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<ChangeSource & Disposable> {
   using cleanup = new DisposableStack();
   const folder = cleanup.use(
     isS3Url(location)
-      ? await bucketArchive(s3Location(location, options, undefined, { platform }), signal, { platform })
+      ? await bucketArchive(s3Location(location, options, { platform }), { signal, platform })
       : directoryArchive(location, { platform }),
   );
   const catalog = catalogOfCluster(new Catalog(await folder.list()), options.cluster, location);

@@ -1,5 +1,5 @@
 // A host's list of servers is a cache, which lags behind a join or a removal. The store's own membership decides.
-import type { StoreMember } from "@triarch/etcd-server";
+import type { StoreMember } from "@triarch/etcd-server/internal";
 import { addressOf, hostPort, type ServerEndpoint } from "@triarch/host-plan";
 
 /** A member publishes its name at its first start; until then, only its peer URL identifies it. */

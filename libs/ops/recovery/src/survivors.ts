@@ -1,7 +1,7 @@
 // Compares what is left of each member after the quorum is lost.
-import type { AdminAccess } from "@triarch/access";
-import { salvageMember, type StoreMember } from "@triarch/etcd-server";
-import type { DirectoryOf } from "@triarch/host-files";
+import type { AdminAccess } from "@triarch/access/internal";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server/internal";
+import type { DirectoryOf } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf, renderTable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

@@ -1,7 +1,7 @@
 // The members that a restore creates. They get new member and cluster ids, which fences out every old member; the
 // names, ports and container labels stay.
 import { assertDefined } from "@triarch/base";
-import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server";
+import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server/internal";
 import {
   asFirstServer,
   idsOf,
@@ -12,7 +12,7 @@ import {
   type ClusterSpec,
   type HostSpec,
   type MasterSpec,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { storeOwner } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 

@@ -1,7 +1,7 @@
 // `triarch upgrade` saves `before-VERSION-TIME.db` among the server's backups. It has no keys of its own and belongs to no
 // series, so it takes those of the recovery files beside it. No effects.
 import { basename } from "node:path";
-import type { Catalog } from "@triarch/archive";
+import type { Catalog } from "@triarch/archive/internal";
 
 /** @returns undefined for a file of another name */
 export function upgradeSnapshotTimeMs(file: string): number | undefined {

@@ -1,10 +1,10 @@
 // Validates everything that a bundle carries beside its snapshot, as a server does when it loads those files.
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { verificationKeys } from "@triarch/auth";
-import type { Attachments } from "@triarch/backup";
+import { verificationKeys } from "@triarch/auth/internal";
+import type { Attachments } from "@triarch/backup/internal";
 import { decodeText, utf8Text } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
-import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/host-files";
+import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/host-files/internal";
 import {
   isFileSetting,
   settingList,
@@ -14,7 +14,7 @@ import {
   type Settings,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { isMatchingPair, splitCertificates } from "@triarch/pki";
+import { isMatchingPair, splitCertificates } from "@triarch/pki/internal";
 import { attachment, bundledKeyring, bundledLedger, readManifest } from "./bundle.ts";
 
 export interface BundleChecks {

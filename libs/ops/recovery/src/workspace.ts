@@ -1,12 +1,12 @@
 // Exclusive access to a data directory for restore, recover and repair.
 import { join, relative, resolve } from "node:path";
-import { finishReplacement, replacementPaths } from "@triarch/backup";
-import { memberDataDir } from "@triarch/etcd-server";
-import { clusterPaths, hostPaths } from "@triarch/host-files";
+import { finishReplacement, replacementPaths } from "@triarch/backup/internal";
+import { memberDataDir } from "@triarch/etcd-server/internal";
+import { clusterPaths, hostPaths } from "@triarch/host-files/internal";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level";
-import { SupervisorClient } from "@triarch/supervisor";
+import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level/internal";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 
 export interface Workspace extends AsyncDisposable {
   readonly root: string;

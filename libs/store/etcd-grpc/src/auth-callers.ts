@@ -1,7 +1,7 @@
 // Authenticates each call and binds the services to its caller, so that no service sees the unrestricted server.
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { TLSSocket } from "node:tls";
-import type { Credentials, EtcdServer } from "@triarch/etcd-server";
+import type { Credentials, EtcdServer } from "@triarch/etcd-server/internal";
 import type { Method } from "./grpc-server.ts";
 
 /** The number of callers whose services are cached. The least recently used is evicted. */

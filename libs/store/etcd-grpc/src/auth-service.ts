@@ -1,5 +1,5 @@
 import * as proto from "@triarch/etcd-proto";
-import type { AuthApi, EtcdServer } from "@triarch/etcd-server";
+import type { AuthApi, EtcdServer } from "@triarch/etcd-server/internal";
 import { unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 

@@ -3,7 +3,7 @@ import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
 import type { MessageType } from "@triarch/etcd-proto";
 import { statusOf } from "@triarch/grpc-framing";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { encodeFrame, FrameDecoder, receiveBytesMax } from "./frames.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
@@ -46,7 +46,7 @@ export interface EtcdClient {
   close(): Promise<void>;
 }
 
-export function connectEtcd(options: EtcdClientOptions, { platform = systemPlatform }: OnPlatform = {}): EtcdClient {
+export function connectEtcd(options: EtcdClientOptions, { platform }: WithPlatform): EtcdClient {
   const timeoutMs = options.timeoutMs ?? 5_000;
   let session: ClientHttp2Session | undefined;
   /** Destroys the session's socket. */

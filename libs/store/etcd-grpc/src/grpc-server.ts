@@ -3,7 +3,7 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { JsonValue, MessageType } from "@triarch/etcd-proto";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { Call, piecesOf, type Encode, type Outgoing } from "./call.ts";
 import type { PartialMessages } from "./partial-messages.ts";
 import { RequestReader } from "./request-reader.ts";

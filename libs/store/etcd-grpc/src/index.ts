@@ -1,10 +1,3 @@
-export { decodeGrpcMessage } from "@triarch/grpc-framing";
-export { connectEtcd } from "./client.ts";
-export type { EtcdClient, EtcdClientOptions } from "./client.ts";
-export { encodeFrame, FrameDecoder } from "./frames.ts";
-export { etcdVersion } from "./plain-http.ts";
-export { startEtcdGrpc } from "./start.ts";
-export type { EtcdGrpc, EtcdGrpcOptions } from "./start.ts";
-export { GrpcError, grpcCodes } from "./status.ts";
-export { startWaitingPort } from "./waiting-port.ts";
-export type { WaitingPortOptions } from "./waiting-port.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { connectEtcd, startEtcdGrpc, startWaitingPort } from "./compat/platform.ts";

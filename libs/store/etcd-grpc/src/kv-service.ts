@@ -1,5 +1,5 @@
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server";
+import type { EtcdServer } from "@triarch/etcd-server/internal";
 import { MvccError, txnOperationsMax } from "@triarch/mvcc";
 import { unary } from "./grpc-server.ts";
 import { rangeMethod } from "./range-response.ts";

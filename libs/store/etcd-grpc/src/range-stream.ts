@@ -1,7 +1,7 @@
 // etcdserverpb.KV/RangeStream: a range in pieces, all at one revision.
 import { concatBytes } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server";
+import type { EtcdServer } from "@triarch/etcd-server/internal";
 import { serverStream, type Method, type Outgoing } from "./grpc-server.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 

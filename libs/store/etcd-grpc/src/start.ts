@@ -1,9 +1,9 @@
 // The etcd port: gRPC and plain HTTP on one listener.
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http2";
-import type { EtcdServer } from "@triarch/etcd-server";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { Logger, Registry } from "@triarch/telemetry";
+import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { WithPlatform } from "@triarch/platform";
+import type { Logger, Registry } from "@triarch/telemetry/internal";
 import { Callers, credentialsOf, type Methods } from "./auth-callers.ts";
 import { etcdMetrics } from "./etcd-metrics.ts";
 import { serveStream, type Dispatcher } from "./grpc-server.ts";
@@ -42,10 +42,7 @@ export interface EtcdGrpc {
 }
 
 /** @throws Error with `code` EADDRINUSE if the port is in use */
-export async function startEtcdGrpc(
-  options: EtcdGrpcOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<EtcdGrpc> {
+export async function startEtcdGrpc(options: EtcdGrpcOptions, { platform }: WithPlatform): Promise<EtcdGrpc> {
   const { server, registry, logger, tls } = options;
   const leader = new LeaderMonitor(platform, options);
   const nowMs = (): number => platform.clock.monotonicMs();

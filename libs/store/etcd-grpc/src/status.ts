@@ -1,6 +1,6 @@
 // The mapping from the store's failures to gRPC status codes.
 import { AuthError } from "@triarch/etcd-auth";
-import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server";
+import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server/internal";
 import { DecodeError } from "@triarch/etcd-proto";
 import { grpcCodes } from "@triarch/grpc-framing";
 import { MvccError } from "@triarch/mvcc";

@@ -1,8 +1,8 @@
 // The etcd port of a member that has no data yet. Clients get the reason instead of a connection error.
 import type { ServerHttp2Stream } from "node:http2";
 import { statusTrailers } from "@triarch/grpc-framing";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { WithPlatform } from "@triarch/platform";
+import type { Logger } from "@triarch/telemetry/internal";
 import { respond, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";
 import { PortListener, type PortTls } from "./port-listener.ts";
 import type { EtcdGrpc } from "./start.ts";
@@ -26,7 +26,7 @@ export interface WaitingPortOptions {
  */
 export async function startWaitingPort(
   { host, port, tls, reason, logger }: WaitingPortOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<EtcdGrpc> {
   const listener = new PortListener(
     platform,

@@ -1,7 +1,7 @@
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node";
-import type { Logger, Registry } from "@triarch/telemetry";
+import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node/internal";
+import type { Logger, Registry } from "@triarch/telemetry/internal";
 import type { TokenOptions } from "./auth/tokens.ts";
 import type { StartExtension } from "./extension/extension.ts";
 import { abandonedError, readAbandonedMark } from "./members/abandoned-mark.ts";
@@ -64,7 +64,7 @@ export interface MemberOptions {
   readonly sweepIntervalMs?: number;
   readonly clock?: Clock;
   /** Replaces the Raft driver, for tests of the layers above it. */
-  readonly startRaft?: typeof startRaftNode;
+  readonly startRaft?: (options: Parameters<typeof startRaftNode>[0]) => Promise<RaftNode>;
   readonly logger: Logger;
   /** The registry for the store's metrics. */
   readonly registry?: Registry;

@@ -3,6 +3,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { emptyBytes, utf8 } from "@triarch/base";
+import { systemPlatform } from "@triarch/platform";
 import { readAbandonedMark, salvageMember } from "../src/index.ts";
 import { LocalCluster, until } from "./local-cluster.ts";
 
@@ -117,7 +118,7 @@ t.test("a quorum of the past stops when it meets the member that has the later w
   const range = (key: string) => cluster.member("m3").server.range({ key: utf8(key), serializable: true });
   t.equal((await range("after")).count, 1);
   t.equal((await range("overtaken")).count, 0);
-  t.equal(readAbandonedMark(cluster.dir("m3")), undefined);
+  t.equal(readAbandonedMark(cluster.dir("m3"), { platform: systemPlatform }), undefined);
 });
 
 t.test(

@@ -1,11 +1,3 @@
-export { startRaftNode } from "./start.ts";
-export { reseedStateMachine } from "./node/reseed.ts";
-export type { ReseedOptions } from "./node/reseed.ts";
-export { AbandonedLogError, RaftNodeError } from "./types.ts";
-export { haveDiverged, type TermSpan } from "./history/term-spans.ts";
-export type * from "./types.ts";
-export type { CreatePeerTransport, PeerTransport } from "./node/peer-transport.ts";
-export type { TransportHandlers, TransportOptions } from "./transport/transport.ts";
-export type { ReceivedSnapshot } from "./transport/snapshot-spool.ts";
-export { decodeMessages, encodeMessages } from "./transport/wire.ts";
-export { defaultLimits, defaultTiming } from "./limits.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { reseedStateMachine, startRaftNode } from "./compat/platform.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { assert } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry";
-import { nodeWalDisk } from "@triarch/wal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { silentLogger } from "@triarch/telemetry/internal";
+import { nodeWalDisk } from "@triarch/wal/internal";
 import { defaultLimits } from "./limits.ts";
 import { MemberHistory } from "./history/member-history.ts";
 import { Driver } from "./node/driver.ts";
@@ -15,10 +15,7 @@ import type { RaftNode, RaftNodeOptions } from "./types.ts";
  *
  * @throws WalError | RaftNodeError "lostLog" | "staleState" | the system error if the address cannot be bound
  */
-export async function startRaftNode(
-  options: RaftNodeOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<RaftNode> {
+export async function startRaftNode(options: RaftNodeOptions, { platform }: WithPlatform): Promise<RaftNode> {
   const { id, clusterId, dir, initialMembers, segmentSizeBytes, stateMachine } = options;
   assert(new Set(initialMembers.map((member) => member.id)).size === initialMembers.length, "member ids are unique");
   if (options.transport === undefined) await platform.files.mkdir(dir, { recursive: true });

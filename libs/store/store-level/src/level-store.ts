@@ -10,7 +10,7 @@
  */
 import { assert, emptyBytes, equalBytes, utf8 } from "@triarch/base";
 import type { Row, RowBackend } from "@triarch/mvcc";
-import { systemPlatform, type Database, type OnPlatform } from "@triarch/platform";
+import type { Database, WithPlatform } from "@triarch/platform";
 import { checkDirectory } from "./directory-check.ts";
 import { DirectorySize } from "./directory-size.ts";
 import { LevelStoreError, levelStoreError } from "./errors.ts";
@@ -84,10 +84,7 @@ export const metaKeys = {
 } as const;
 
 /** Opens or creates the database. @throws LevelStoreError "locked" | "damaged" | "foreign" | "missing" | "io" */
-export async function openLevelStore(
-  options: LevelStoreOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<LevelStore> {
+export async function openLevelStore(options: LevelStoreOptions, { platform }: WithPlatform): Promise<LevelStore> {
   const { directory } = options;
   let database: Database | undefined;
   try {
@@ -105,7 +102,7 @@ export async function openLevelStore(
       maxFileSize: tableBytes,
     });
     await checkFormat(database, directory);
-    return new LevelStore(database, directory, options.bulkLoad, { platform });
+    return new LevelStore(database, directory, { bulkLoad: options.bulkLoad, platform });
   } catch (error) {
     await database?.close();
     throw levelStoreError(error, directory);
@@ -125,7 +122,11 @@ export class LevelStore {
   onDamaged: ((error: LevelStoreError) => void) | undefined;
 
   /** Use `openLevelStore`. */
-  constructor(database: Database, directory: string, bulkLoad = false, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(
+    database: Database,
+    directory: string,
+    { platform, bulkLoad = false }: WithPlatform & { readonly bulkLoad?: boolean | undefined },
+  ) {
     // A bulk load has one batch to add while the next is produced; pausing would hold it back behind that work.
     this.#writeRowsPerStep = bulkLoad ? bulkRowsPerStep : rowsPerStep;
     this.#database = database;

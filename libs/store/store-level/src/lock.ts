@@ -1,5 +1,5 @@
 import { join, resolve } from "node:path";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { levelStoreError } from "./errors.ts";
 
 /**
@@ -9,10 +9,7 @@ import { levelStoreError } from "./errors.ts";
  *
  * @throws LevelStoreError "locked" if another process holds it
  */
-export async function lockLevelDirectory(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<AsyncDisposable> {
+export async function lockLevelDirectory(directory: string, { platform }: WithPlatform): Promise<AsyncDisposable> {
   const holder = await platform.files.mkdtemp(join(platform.os.tmpdir(), "triarch-lock-"));
   try {
     await platform.files.symlink(resolve(directory, "LOCK"), join(holder, "LOCK"));

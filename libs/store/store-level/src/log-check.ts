@@ -3,7 +3,7 @@
 // Source: LevelDB doc/log_format.md.
 import { join } from "node:path";
 import { crc32c } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 const blockBytes = 32 * 1024;
 const headerBytes = 7;
@@ -35,10 +35,7 @@ export async function findLogHole(platform: Platform, directory: string): Promis
 }
 
 /** Rolls a copy of a database back to the last batch before a hole. @returns the hole, if there was one */
-export async function truncateAtLogHole(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<LogHole | undefined> {
+export async function truncateAtLogHole(directory: string, { platform }: WithPlatform): Promise<LogHole | undefined> {
   const hole = await findLogHole(platform, directory);
   if (hole === undefined) return undefined;
   const names = await logNames(platform, directory);

@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { WalDisk, WalFile } from "./disk.ts";
 
 /** Writes up to this size go to the page cache synchronously, because a hop to the thread pool would cost more. */
@@ -13,7 +13,7 @@ const openFlags = {
 } as const;
 
 /** The real file system. `fdatasync` runs on libuv's thread pool, so it does not block the event loop. */
-export function nodeWalDisk(directory: string, { platform = systemPlatform }: OnPlatform = {}): WalDisk {
+export function nodeWalDisk(directory: string, { platform }: WithPlatform): WalDisk {
   return {
     directory,
     makeDirectory: async () => {

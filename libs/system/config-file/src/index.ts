@@ -1,3 +1,3 @@
-export { ConfigFileError, fieldName, type ConfigFileFailure } from "./errors.ts";
-export { validate } from "./schema.ts";
-export { parseYaml, readYamlFile, type YamlOptions } from "./yaml.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { readYamlFile } from "./compat/platform.ts";

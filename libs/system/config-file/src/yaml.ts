@@ -2,7 +2,7 @@
 // never passed on.
 import { isScalar, parseAllDocuments, visit, type Document, type ErrorCode, type YAMLError } from "yaml";
 import { decodeText } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { ConfigFileError } from "./errors.ts";
 
 export interface YamlOptions {
@@ -27,8 +27,7 @@ const generalRemedy =
 /** Like `parseYaml`. @throws ConfigFileError "unreadable" | "syntax" */
 export async function readYamlFile(
   file: string,
-  options: YamlOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...options }: WithPlatform & YamlOptions,
 ): Promise<unknown> {
   const content = await platform.files.readFile(file).catch((error: NodeJS.ErrnoException) => {
     const problems = [`cannot be read (${error.code}); check the path and its permissions`];

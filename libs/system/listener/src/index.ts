@@ -1,3 +1,3 @@
-export { ConnectionBudget, limitConnections } from "./connection-budget.ts";
-export type { Connection } from "./connection-budget.ts";
-export { StalledReaders } from "./stalled-readers.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { StalledReaders } from "./compat/platform.ts";

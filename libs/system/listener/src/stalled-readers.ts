@@ -1,6 +1,6 @@
 // Cuts responses whose client has stopped reading. A response with nothing to send is never cut, however long it is quiet.
 import type { Writable } from "node:stream";
-import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
+import type { Platform, PlatformTimer, WithPlatform } from "@triarch/platform";
 
 const checksPerTimeout = 8;
 /** Progress inside one large write is not visible, so buffered data extends the timeout at this rate. */
@@ -24,7 +24,7 @@ export class StalledReaders {
   readonly #outputs = new Map<Writable, Blocked | undefined>();
   #timer: PlatformTimer | undefined;
 
-  constructor(timeoutMs: number, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(timeoutMs: number, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#timeoutMs = timeoutMs;
   }

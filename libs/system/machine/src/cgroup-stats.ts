@@ -1,7 +1,7 @@
 // The counters of a cgroup (v1 or v2) and of a network namespace. A value that the kernel does not report is undefined.
 // Reads are synchronous, because these files are in memory.
 import { dirname, join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** A cgroup's path in each hierarchy, by controller. The unified hierarchy has the key "". */
 export type CgroupPaths = ReadonlyMap<string, string>;
@@ -47,7 +47,7 @@ export class KernelStats {
   readonly #platform: Platform;
   readonly #root: string;
 
-  constructor(root = "/", { platform = systemPlatform }: OnPlatform = {}) {
+  constructor({ platform, root = "/" }: WithPlatform & { readonly root?: string | undefined }) {
     this.#platform = platform;
     this.#root = root;
   }

@@ -1,4 +1,4 @@
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 export interface CommandResult {
   readonly exitCode: number;
@@ -33,8 +33,7 @@ const outputBytesMax = 16 * 1024 * 1024;
 export async function tryCommand(
   file: string,
   args: readonly string[],
-  options: CommandOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...options }: WithPlatform & CommandOptions,
 ): Promise<CommandResult> {
   const child = platform.programs.spawn(file, args, {
     stdio: ["pipe", "pipe", "pipe"],
@@ -72,20 +71,19 @@ export async function tryCommand(
 export async function runCommand(
   file: string,
   args: readonly string[],
-  options: CommandOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...options }: WithPlatform & CommandOptions,
 ): Promise<string> {
-  const result = await tryCommand(file, args, options, { platform });
+  const result = await tryCommand(file, args, { ...options, platform });
   if (result.exitCode !== 0) throw new CommandError([file, ...args].join(" "), result);
   return result.stdout;
 }
 
 /** PATH with the sbin folders, which some shells leave out. */
-export function commandPath({ platform = systemPlatform }: OnPlatform = {}): string {
+export function commandPath({ platform }: WithPlatform): string {
   return `${platform.process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 }
 
-export async function hasCommand(name: string, { platform = systemPlatform }: OnPlatform = {}): Promise<boolean> {
-  const { exitCode } = await tryCommand("sh", ["-c", 'command -v "$1"', "sh", name], undefined, { platform });
+export async function hasCommand(name: string, { platform }: WithPlatform): Promise<boolean> {
+  const { exitCode } = await tryCommand("sh", ["-c", 'command -v "$1"', "sh", name], { platform });
   return exitCode === 0;
 }

@@ -5,6 +5,7 @@ import { closeSync, existsSync, openSync } from "node:fs";
 import { chmod, mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { systemPlatform } from "@triarch/platform";
 import { commandPath, runCommand } from "./command.ts";
 import { localImage, localPauseImage, pauseSettings, withBusyboxArchive } from "./local-image.ts";
 import { removeMountedTree } from "./mounts.ts";
@@ -25,11 +26,10 @@ export function systemCriEndpoint(): string {
 /** Runs containerd's client in the namespace that CRI uses. @throws CommandError */
 export function ctr(endpoint: string, args: readonly string[], timeoutMs?: number): Promise<string> {
   const options = timeoutMs === undefined ? {} : { timeoutMs };
-  return runCommand(
-    "ctr",
-    ["--address", endpoint.replace(/^unix:\/\//, ""), "--namespace", "k8s.io", ...args],
-    options,
-  );
+  return runCommand("ctr", ["--address", endpoint.replace(/^unix:\/\//, ""), "--namespace", "k8s.io", ...args], {
+    ...options,
+    platform: systemPlatform,
+  });
 }
 
 /** Imports a Docker or OCI archive, which may be compressed with gzip. @throws CommandError */
@@ -40,6 +40,7 @@ export async function importIntoContainerd(endpoint: string, archive: string): P
   const script = 'gzip --decompress --stdout -- "$1" | ctr --address "$2" --namespace k8s.io images import -';
   await runCommand("sh", ["-c", script, "sh", archive, endpoint.replace(/^unix:\/\//, "")], {
     timeoutMs: importTimeoutMs,
+    platform: systemPlatform,
   });
 }
 
@@ -94,7 +95,7 @@ export async function stopContainerd(instance: PrivateContainerd, { removeState 
     await delay(pollMs);
   }
   await rm(pidFile(instance), { force: true });
-  if (removeState) await removeMountedTree(instance.stateDir);
+  if (removeState) await removeMountedTree(instance.stateDir, { platform: systemPlatform });
 }
 
 async function spawnContainerd(instance: PrivateContainerd): Promise<void> {
@@ -106,7 +107,7 @@ async function spawnContainerd(instance: PrivateContainerd): Promise<void> {
   const log = openSync(logFile, "a", 0o600);
   const [file = "", ...args] = [...enter, "containerd", "--log-level", "warn", "--config", configFile(instance)];
   // NOTIFY_SOCKET belongs to the caller's unit.
-  const env = { ...process.env, PATH: commandPath(), NOTIFY_SOCKET: undefined };
+  const env = { ...process.env, PATH: commandPath({ platform: systemPlatform }), NOTIFY_SOCKET: undefined };
   const child = spawn(file, args, { cwd: stateDir, detached: true, stdio: ["ignore", log, log], env });
   closeSync(log);
   await new Promise((resolve, reject) => child.once("spawn", resolve).once("error", reject));
@@ -134,7 +135,7 @@ enable_unprivileged_ports = true
 enable_unprivileged_icmp = true
 enable_cdi = true
 [${cri}.cni]
-bin_dir = ${quoted(findCniPluginDir())}
+bin_dir = ${quoted(findCniPluginDir({ platform: systemPlatform }))}
 conf_dir = ${quoted(cniConfDir(instance))}
 [${cri}.containerd.runtimes.runc]
 runtime_type = "io.containerd.runc.v2"

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import Docker from "dockerode";
+import { systemPlatform } from "@triarch/platform";
 import { commandPath, runCommand, tryCommand } from "./command.ts";
 
 /** How long to wait for the socket of a newly started Docker Engine to respond. */
@@ -27,9 +28,14 @@ export async function dockerVersion(docker = dockerClient()): Promise<string | u
  * @throws Error that names the log if it does not respond in 30 s
  */
 export async function startDockerEngine(logFolder: string): Promise<string> {
-  const unit = await tryCommand("systemctl", ["show", "--property=LoadState", "--value", "docker.service"]);
+  const unit = await tryCommand("systemctl", ["show", "--property=LoadState", "--value", "docker.service"], {
+    platform: systemPlatform,
+  });
   if (unit.exitCode !== 0 || unit.stdout.trim() === "not-found") return startDetached(logFolder);
-  await runCommand("systemctl", ["start", "docker.service"], { timeoutMs: 4 * engineStartMs });
+  await runCommand("systemctl", ["start", "docker.service"], {
+    timeoutMs: 4 * engineStartMs,
+    platform: systemPlatform,
+  });
   const version = await dockerVersion();
   if (version === undefined) throw new Error("docker.service does not respond; see `journalctl -u docker`");
   return version;
@@ -44,7 +50,7 @@ async function startDetached(logFolder: string): Promise<string> {
   const child = spawn("dockerd", [], {
     detached: true,
     stdio: ["ignore", log, log],
-    env: { ...process.env, PATH: commandPath() },
+    env: { ...process.env, PATH: commandPath({ platform: systemPlatform }) },
   });
   let ended: string | undefined;
   child.once("error", (error) => (ended = error.message));

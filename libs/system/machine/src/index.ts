@@ -1,34 +1,23 @@
-export { CommandError, commandPath, hasCommand, runCommand, tryCommand } from "./command.ts";
-export type { CommandOptions, CommandResult } from "./command.ts";
-export { dockerClient, dockerVersion, removeStalePidFile, startDockerEngine } from "./docker-engine.ts";
-export { ensureLocalImage, loadDockerImages, localImage, localPauseImage, withBusyboxArchive } from "./local-image.ts";
-export {
-  ctr,
-  importIntoContainerd,
-  importLocalImages,
-  privateEndpoint,
-  startContainerd,
-  stopContainerd,
-  systemCriEndpoint,
-} from "./containerd.ts";
-export type { PrivateContainerd } from "./containerd.ts";
-export { installCommand, installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
-export { cniPluginDirs, findCniPluginDir, findStaticBusybox } from "./system-files.ts";
-export type { SystemPackage } from "./system-packages.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
 export {
   bindMount,
+  commandPath,
+  findCniPluginDir,
+  findStaticBusybox,
+  hasCommand,
   isMountPoint,
+  KernelStats,
   makeSharedMount,
   mountHugePages,
   mountOf,
   mountsBelow,
   mountTmpfs,
+  PodCgroups,
   removeMountedTree,
   removeSelfBind,
+  runCommand,
+  tryCommand,
   unmountBelow,
-} from "./mounts.ts";
-export { PodCgroups, type QosClass } from "./pod-cgroups.ts";
-export { watchdogAttributes, watchdogName } from "./watchdog-attributes.ts";
-export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
-export * from "./cgroup-stats.ts";
-export { bootIdOf, killPodProcesses, signalPodProcesses } from "./pod-processes.ts";
+  watchShutdown,
+} from "./compat/platform.ts";

@@ -6,6 +6,7 @@ import { arch, tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type Docker from "dockerode";
+import { systemPlatform } from "@triarch/platform";
 import { runCommand } from "./command.ts";
 import { findStaticBusybox } from "./system-files.ts";
 
@@ -38,7 +39,7 @@ export const pauseSettings: ImageSettings = {
  */
 export async function ensureLocalImage(docker: Docker, tag = localImage): Promise<boolean> {
   const [existing] = await docker.listImages({ filters: { reference: [tag] } });
-  const busybox = await findStaticBusybox();
+  const busybox = await findStaticBusybox({ platform: systemPlatform });
   const builtFrom = (existing?.Labels as Record<string, string> | null | undefined)?.[hashLabel];
   if (existing !== undefined && (busybox === undefined || builtFrom === (await sha256Of(busybox)))) return false;
   await withBusyboxArchive({ [tag]: {} }, (archive) => loadDockerImages(docker, archive));
@@ -65,7 +66,7 @@ export async function withBusyboxArchive<T>(
   images: Readonly<Record<string, ImageSettings>>,
   use: (archive: string) => Promise<T>,
 ): Promise<T> {
-  const busybox = await findStaticBusybox();
+  const busybox = await findStaticBusybox({ platform: systemPlatform });
   if (busybox === undefined) {
     throw new Error("the local image needs a statically linked busybox; install busybox-static, or set --pause-image");
   }
@@ -105,14 +106,14 @@ async function writeFileTree(root: string, busybox: string): Promise<void> {
   }
   await copyFile(busybox, join(root, "bin/busybox"));
   await chmod(join(root, "bin/busybox"), 0o755);
-  for (const applet of (await runCommand(busybox, ["--list"])).split("\n")) {
+  for (const applet of (await runCommand(busybox, ["--list"], { platform: systemPlatform })).split("\n")) {
     if (applet !== "" && applet !== "busybox") await symlink("busybox", join(root, "bin", applet));
   }
 }
 
 async function pack(archive: string, directory: string, names: readonly string[]): Promise<void> {
   const reproducible = ["--owner=0", "--group=0", "--numeric-owner", "--mtime=@0", "--sort=name"];
-  await runCommand("tar", [...reproducible, "-C", directory, "-cf", archive, ...names]);
+  await runCommand("tar", [...reproducible, "-C", directory, "-cf", archive, ...names], { platform: systemPlatform });
 }
 
 async function sha256Of(file: string): Promise<string> {

@@ -1,6 +1,6 @@
 // Mounts in the current mount namespace.
 import { basename, dirname, join, relative } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { runCommand, tryCommand } from "./command.ts";
 
 export interface MountEntry {
@@ -14,10 +14,7 @@ interface TableEntry extends MountEntry {
 }
 
 /** The mount points at or below `directory`, in the order in which they can be unmounted. */
-export async function mountsBelow(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string[]> {
+export async function mountsBelow(directory: string, { platform }: WithPlatform): Promise<string[]> {
   const root = await platform.files.realpath(directory).catch(ignoreMissing);
   if (root === undefined) return [];
   return (await mountTable(platform))
@@ -27,7 +24,7 @@ export async function mountsBelow(
 }
 
 /** It does not touch the path itself, so it also returns for a file system that hangs. */
-export async function isMountPoint(path: string, { platform = systemPlatform }: OnPlatform = {}): Promise<boolean> {
+export async function isMountPoint(path: string, { platform }: WithPlatform): Promise<boolean> {
   const parent = await platform.files.realpath(dirname(path)).catch(ignoreMissing);
   return (
     parent !== undefined && (await mountTable(platform)).some((mount) => mount.path === join(parent, basename(path)))
@@ -35,10 +32,7 @@ export async function isMountPoint(path: string, { platform = systemPlatform }: 
 }
 
 /** The mount that holds an existing path. Undefined in a chroot whose root is not a mount point. */
-export async function mountOf(
-  path: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<MountEntry | undefined> {
+export async function mountOf(path: string, { platform }: WithPlatform): Promise<MountEntry | undefined> {
   const resolved = await platform.files.realpath(path);
   const holders = (await mountTable(platform)).filter((mount) => isWithin(resolved, mount.path));
   // The sort is stable, so of two mounts on one path the upper one is last.
@@ -46,18 +40,15 @@ export async function mountOf(
 }
 
 /** Lets mounts below a directory propagate to and from containers. Idempotent. */
-export async function makeSharedMount(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function makeSharedMount(directory: string, { platform }: WithPlatform): Promise<void> {
   if ((await mountOf(directory, { platform }))?.propagation === "shared") return;
   if (!(await isMountPoint(directory, { platform })))
-    await runCommand("mount", ["--rbind", directory, directory], undefined, { platform });
-  await runCommand("mount", ["--make-rshared", directory], undefined, { platform });
+    await runCommand("mount", ["--rbind", directory, directory], { platform });
+  await runCommand("mount", ["--make-rshared", directory], { platform });
 }
 
 /** Undoes the bind of `makeSharedMount`, if nothing is mounted below it. Any other mount on the directory stays. */
-export async function removeSelfBind(directory: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function removeSelfBind(directory: string, { platform }: WithPlatform): Promise<void> {
   const path = await platform.files.realpath(directory).catch(ignoreMissing);
   if (path === undefined || (await mountsBelow(path, { platform })).some((mount) => mount !== path)) return;
   const holders = (await mountTable(platform))
@@ -67,7 +58,7 @@ export async function removeSelfBind(directory: string, { platform = systemPlatf
   for (let top = holders.pop(); top?.path === path; top = holders.pop()) {
     const covered = holders.at(-1);
     if (covered === undefined || top.source !== join(covered.source, relative(covered.path, path))) return;
-    await tryCommand("umount", ["--lazy", "--no-canonicalize", path], undefined, { platform });
+    await tryCommand("umount", ["--lazy", "--no-canonicalize", path], { platform });
   }
 }
 
@@ -75,7 +66,7 @@ export async function removeSelfBind(directory: string, { platform = systemPlatf
 export function mountTmpfs(
   directory: string,
   options: readonly string[],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<boolean> {
   return mountOnce(platform, "tmpfs", directory, options);
 }
@@ -84,7 +75,7 @@ export function mountTmpfs(
 export function mountHugePages(
   directory: string,
   options: readonly string[],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<boolean> {
   return mountOnce(platform, "hugetlbfs", directory, options);
 }
@@ -96,7 +87,7 @@ async function mountOnce(
   options: readonly string[],
 ): Promise<boolean> {
   if ((await mountsBelow(directory, { platform })).includes(await platform.files.realpath(directory))) return false;
-  await runCommand("mount", ["-t", type, "-o", options.join(","), type, directory], undefined, { platform });
+  await runCommand("mount", ["-t", type, "-o", options.join(","), type, directory], { platform });
   return true;
 }
 
@@ -104,34 +95,27 @@ async function mountOnce(
  * `source` is not resolved in advance, so `/proc/PID/fd/N` binds exactly the open file. The bind leaves the source's
  * peer group, so that unmounting it never detaches a file system that the host has mounted below the source.
  */
-export async function bindMount(
-  source: string,
-  target: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
-  await runCommand("mount", ["--no-canonicalize", "--bind", source, target], undefined, { platform });
-  await runCommand("mount", ["--no-canonicalize", "--make-slave", target], undefined, { platform });
+export async function bindMount(source: string, target: string, { platform }: WithPlatform): Promise<void> {
+  await runCommand("mount", ["--no-canonicalize", "--bind", source, target], { platform });
+  await runCommand("mount", ["--no-canonicalize", "--make-slave", target], { platform });
   // Shared again, in a group of its own, so that the host's mounts still reach containers.
-  await runCommand("mount", ["--no-canonicalize", "--make-shared", target], undefined, { platform });
+  await runCommand("mount", ["--no-canonicalize", "--make-shared", target], { platform });
 }
 
 /** Detaches every mount at or below `directory`, also busy ones. */
-export async function unmountBelow(directory: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function unmountBelow(directory: string, { platform }: WithPlatform): Promise<void> {
   const paths = await mountsBelow(directory, { platform });
   // A bind that an earlier release made is still a peer of its source, to which an unmount below it would propagate.
   const hasMountsBelow = (path: string): boolean => paths.some((other) => other.startsWith(`${path}/`));
   for (const path of paths.filter(hasMountsBelow))
-    await runCommand("mount", ["--no-canonicalize", "--make-rslave", path], undefined, { platform });
+    await runCommand("mount", ["--no-canonicalize", "--make-rslave", path], { platform });
   // A file system's own helper, such as umount.nfs, would wait for the server.
   for (const path of paths)
-    await runCommand("umount", ["--lazy", "--internal-only", "--no-canonicalize", path], undefined, { platform });
+    await runCommand("umount", ["--lazy", "--internal-only", "--no-canonicalize", path], { platform });
 }
 
 /** Removes a tree. It unmounts first and fails if that fails, so it never deletes files through a bind mount. */
-export async function removeMountedTree(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function removeMountedTree(directory: string, { platform }: WithPlatform): Promise<void> {
   if ((await mountsBelow(directory, { platform })).length > 0) {
     await unmountBelow(directory, { platform });
     const [left] = await mountsBelow(directory, { platform });

@@ -6,7 +6,7 @@
 //
 // Release 0.3.0 put every pod where a Guaranteed one is. A pod's cgroup never moves.
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import {
   cpuSharesMax,
   cpuSharesMin,
@@ -51,15 +51,12 @@ export class PodCgroups {
   /** The last change of a class's weight. They run one at a time, so the newest sum is written last. */
   #weighing: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    { driver, root = "/sys/fs/cgroup", systemctl }: PodCgroupOptions,
-    { platform = systemPlatform }: OnPlatform = {},
-  ) {
+  constructor({ driver, root = "/sys/fs/cgroup", systemctl }: PodCgroupOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#isSystemd = driver === "systemd";
     this.#root = root;
     this.#isUnified = platform.files.existsSync(join(root, "cgroup.controllers"));
-    this.#systemctl = systemctl ?? ((args) => runCommand("systemctl", args, undefined, { platform }));
+    this.#systemctl = systemctl ?? ((args) => runCommand("systemctl", args, { platform }));
   }
 
   /** The name that a runtime takes as the cgroup parent. The runtime creates the cgroup if it is missing. */

@@ -2,7 +2,7 @@
 // `systemctl reboot` and the power button, which is also how clouds stop a preempted machine.
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { runCommand, tryCommand } from "./command.ts";
 
 export interface ShutdownWatch {
@@ -28,7 +28,7 @@ const reloadPollsMax = 10;
 export async function watchShutdown(
   watch: ShutdownWatch,
   signal: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   try {
     await raiseDelayLimit(platform, watch);
@@ -107,7 +107,7 @@ async function raiseDelayLimit(platform: Platform, watch: ShutdownWatch): Promis
     join(configDir, "zz-triarch.conf"),
     `[Login]\nInhibitDelayMaxSec=${Math.ceil(wantedDelayMs / 1000)}\n`,
   );
-  await tryCommand("systemctl", ["kill", "--signal=HUP", "systemd-logind.service"], undefined, { platform });
+  await tryCommand("systemctl", ["kill", "--signal=HUP", "systemd-logind.service"], { platform });
   for (let poll = 0; poll < reloadPollsMax; poll += 1) {
     if ((await delayLimitMs(platform)) >= wantedDelayMs) return;
     await platform.timers.sleep(reloadPollMs);
@@ -122,8 +122,6 @@ async function delayLimitMs(platform: Platform): Promise<number> {
 }
 
 async function property(platform: Platform, name: string): Promise<unknown> {
-  const output = await runCommand("busctl", ["get-property", "--json=short", ...manager, name], undefined, {
-    platform,
-  });
+  const output = await runCommand("busctl", ["get-property", "--json=short", ...manager, name], { platform });
   return (JSON.parse(output) as { readonly data: unknown }).data;
 }

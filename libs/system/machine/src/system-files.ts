@@ -1,24 +1,24 @@
 // Finds the programs that distributions install in different places.
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 /** The directories used by Debian, the Red Hat family, and the plugins' own releases. */
 export const cniPluginDirs = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"] as const;
 const busyboxPaths = ["/bin/busybox", "/usr/sbin/busybox", "/usr/bin/busybox-static", "/bin/busybox.static"];
 
 /** The first folder that has the bridge plugin, else the first candidate. */
-export function findCniPluginDir(
-  candidates: readonly [string, ...string[]] = cniPluginDirs,
-  { platform = systemPlatform }: OnPlatform = {},
-): string {
+export function findCniPluginDir({
+  platform,
+  candidates = cniPluginDirs,
+}: WithPlatform & { readonly candidates?: readonly [string, ...string[]] | undefined }): string {
   return candidates.find((folder) => platform.files.existsSync(join(folder, "bridge"))) ?? candidates[0];
 }
 
 /** A busybox that runs without libraries. Debian's dynamic and static packages use the same path. */
-export async function findStaticBusybox(
-  candidates: readonly string[] = busyboxPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string | undefined> {
+export async function findStaticBusybox({
+  platform,
+  candidates = busyboxPaths,
+}: WithPlatform & { readonly candidates?: readonly string[] | undefined }): Promise<string | undefined> {
   for (const path of candidates) {
     const content = await platform.files.readFile(path).catch(() => undefined);
     if (content !== undefined && isStaticElf(content)) return path;

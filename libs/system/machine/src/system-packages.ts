@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { systemPlatform } from "@triarch/platform";
 import { hasCommand, runCommand, tryCommand } from "./command.ts";
 import { findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 
@@ -14,6 +15,10 @@ export interface SystemPackage {
   present(): Promise<boolean>;
 }
 
+function isOnPath(name: string): Promise<boolean> {
+  return hasCommand(name, { platform: systemPlatform });
+}
+
 /** The packages that workers with real containers need. */
 export const workerPackages: readonly SystemPackage[] = [
   {
@@ -22,49 +27,49 @@ export const workerPackages: readonly SystemPackage[] = [
     rpmName: "docker-ce",
     // docker.io only recommends them. Pulls need the certificates, and Debian 13 packages the client separately.
     companions: ["ca-certificates", "docker-cli"],
-    present: () => hasCommand("dockerd"),
+    present: () => isOnPath("dockerd"),
   },
-  { name: "iproute2", purpose: "network namespaces", rpmName: "iproute", present: () => hasCommand("ip") },
+  { name: "iproute2", purpose: "network namespaces", rpmName: "iproute", present: () => isOnPath("ip") },
   {
     name: "iptables",
     purpose: "Service addresses",
     rpmName: "iptables-nft",
-    present: () => hasCommand("iptables-restore"),
+    present: () => isOnPath("iptables-restore"),
   },
-  { name: "conntrack", purpose: "stale UDP flows", rpmName: "conntrack-tools", present: () => hasCommand("conntrack") },
+  { name: "conntrack", purpose: "stale UDP flows", rpmName: "conntrack-tools", present: () => isOnPath("conntrack") },
   {
     name: "containernetworking-plugins",
     purpose: "pod network",
-    present: async () => existsSync(join(findCniPluginDir(), "bridge")),
+    present: async () => existsSync(join(findCniPluginDir({ platform: systemPlatform }), "bridge")),
   },
   {
     name: "busybox-static",
     purpose: "the local image",
     rpmName: "busybox",
-    present: async () => (await findStaticBusybox()) !== undefined,
+    present: async () => (await findStaticBusybox({ platform: systemPlatform })) !== undefined,
   },
 ];
 
 /** The additional packages that the tests need. */
 export const testPackages: readonly SystemPackage[] = [
-  { name: "etcd-client", purpose: "etcdctl, unmodified", present: () => hasCommand("etcdctl") },
-  { name: "containerd", purpose: "the CRI runtime", present: () => hasCommand("containerd") },
-  { name: "docker-registry", purpose: "image pulls", present: () => hasCommand("docker-registry") },
-  { name: "strace", purpose: "disk faults in drills", present: () => hasCommand("strace") },
-  { name: "faketime", purpose: "wrong clocks in drills", present: () => hasCommand("faketime") },
-  { name: "chromium", purpose: "the console and drill reports", present: () => hasCommand("chromium") },
-  { name: "prometheus", purpose: "promtool", present: () => hasCommand("promtool") },
-  { name: "nftables", purpose: "rules that iptables cannot print", present: () => hasCommand("nft") },
+  { name: "etcd-client", purpose: "etcdctl, unmodified", present: () => isOnPath("etcdctl") },
+  { name: "containerd", purpose: "the CRI runtime", present: () => isOnPath("containerd") },
+  { name: "docker-registry", purpose: "image pulls", present: () => isOnPath("docker-registry") },
+  { name: "strace", purpose: "disk faults in drills", present: () => isOnPath("strace") },
+  { name: "faketime", purpose: "wrong clocks in drills", present: () => isOnPath("faketime") },
+  { name: "chromium", purpose: "the console and drill reports", present: () => isOnPath("chromium") },
+  { name: "prometheus", purpose: "promtool", present: () => isOnPath("promtool") },
+  { name: "nftables", purpose: "rules that iptables cannot print", present: () => isOnPath("nft") },
   {
     name: "mmdebstrap",
     purpose: "the lab's Debian roots",
     companions: ["debian-archive-keyring"],
-    present: () => hasCommand("mmdebstrap"),
+    present: () => isOnPath("mmdebstrap"),
   },
-  { name: "rsync", purpose: "the lab's disk images", present: () => hasCommand("rsync") },
-  { name: "zsh", purpose: "shell completion", present: () => hasCommand("zsh") },
-  { name: "fish", purpose: "shell completion", present: () => hasCommand("fish") },
-  { name: "etcd-server", purpose: "a real etcd to compare with", present: () => hasCommand("etcd") },
+  { name: "rsync", purpose: "the lab's disk images", present: () => isOnPath("rsync") },
+  { name: "zsh", purpose: "shell completion", present: () => isOnPath("zsh") },
+  { name: "fish", purpose: "shell completion", present: () => isOnPath("fish") },
+  { name: "etcd-server", purpose: "a real etcd to compare with", present: () => isOnPath("etcd") },
 ];
 
 export async function missingPackages(wanted: readonly SystemPackage[]): Promise<SystemPackage[]> {
@@ -73,7 +78,7 @@ export async function missingPackages(wanted: readonly SystemPackage[]): Promise
 }
 
 /** The command that an operator runs on this machine to install the packages. */
-export async function installCommand(wanted: readonly SystemPackage[], isInstalled = hasCommand): Promise<string> {
+export async function installCommand(wanted: readonly SystemPackage[], isInstalled = isOnPath): Promise<string> {
   if ((await isInstalled("apt-get")) || !(await isInstalled("dnf")))
     return `apt-get install ${wanted.map(({ name }) => name).join(" ")}`;
   const command = `dnf install ${wanted.map(({ name, rpmName = name }) => rpmName).join(" ")}`;
@@ -90,15 +95,24 @@ export async function installPackages(wanted: readonly SystemPackage[]): Promise
   const install = async (): Promise<string> => {
     const names = wanted.map(({ name }) => name);
     for (const name of wanted.flatMap(({ companions = [] }) => companions)) {
-      if ((await tryCommand("apt-cache", ["show", name])).stdout.includes(`Package: ${name}\n`)) names.push(name);
+      if (
+        (await tryCommand("apt-cache", ["show", name], { platform: systemPlatform })).stdout.includes(
+          `Package: ${name}\n`,
+        )
+      )
+        names.push(name);
     }
-    return runCommand("apt-get", ["install", "-y", "--no-install-recommends", ...names], { env, timeoutMs: 600_000 });
+    return runCommand("apt-get", ["install", "-y", "--no-install-recommends", ...names], {
+      env,
+      timeoutMs: 600_000,
+      platform: systemPlatform,
+    });
   };
   try {
     await install();
   } catch {
     // Old or missing package lists are the usual reason.
-    await runCommand("apt-get", ["update"], { env, timeoutMs: 300_000 });
+    await runCommand("apt-get", ["update"], { env, timeoutMs: 300_000, platform: systemPlatform });
     await install();
   }
 }

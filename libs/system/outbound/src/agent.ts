@@ -1,6 +1,6 @@
 import type { Agent as HttpAgent } from "node:http";
 import { getCACertificates, type SecureContext } from "node:tls";
-import { perPlatform, systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { perPlatform, type Platform, type WithPlatform } from "@triarch/platform";
 import { proxyEnvOf } from "./proxy-settings.ts";
 
 export interface OutboundOptions {
@@ -30,8 +30,7 @@ const sharedContextOf = perPlatform((platform) => trusting(platform, trustedCert
  */
 export function outboundAgent(
   protocol: "http:" | "https:",
-  options: OutboundOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ...options }: WithPlatform & OutboundOptions,
 ): HttpAgent {
   const common = {
     keepAlive: true,

@@ -1,6 +1,3 @@
-export { outboundAgent, trustedCertificates } from "./agent.ts";
-export type { OutboundOptions } from "./agent.ts";
-export { ProxySettingError } from "./proxy-settings.ts";
-export { outboundRequest } from "./request.ts";
-export type { OutboundRequest } from "./request.ts";
-export { knock } from "./knock.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { outboundAgent, outboundRequest } from "./compat/platform.ts";

@@ -1,5 +1,5 @@
 import type { Agent, IncomingMessage } from "node:http";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 export interface OutboundRequest {
   readonly agent: Agent;
@@ -14,7 +14,7 @@ export interface OutboundRequest {
 export function outboundRequest(
   url: string,
   { body, signal, ...options }: OutboundRequest,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();

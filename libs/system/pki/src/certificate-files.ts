@@ -3,7 +3,7 @@
 // Two files cannot be replaced atomically, so the new certificate is first written to NAME.crt.next. Replacing the key
 // is the commit point: a reader that finds a pending certificate matching the key completes the rename.
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import {
   certificateInfo,
   coversNames,
@@ -41,10 +41,7 @@ export function keyPairPaths(folder: string, name: string): KeyPairPaths {
  * @returns undefined if neither file exists
  * @throws Error naming the missing file if only one exists
  */
-export async function readKeyPair(
-  paths: KeyPairPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<KeyPair | undefined> {
+export async function readKeyPair(paths: KeyPairPaths, { platform }: WithPlatform): Promise<KeyPair | undefined> {
   const keyPem = await readOptionalFile(paths.keyFile, { platform });
   const pending = await readOptionalFile(pendingFile(paths), { platform });
   if (keyPem !== undefined && pending !== undefined && isMatchingPair({ certificatePem: pending, keyPem })) {
@@ -60,13 +57,9 @@ export async function readKeyPair(
 }
 
 /** Replaces a key pair durably. After a crash, `readKeyPair` returns the old pair or the new one. */
-export async function writeKeyPair(
-  paths: KeyPairPaths,
-  pair: KeyPair,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
-  await writePrivateFile(pendingFile(paths), pair.certificatePem, 0o644, { platform });
-  await writePrivateFile(paths.keyFile, pair.keyPem, undefined, { platform });
+export async function writeKeyPair(paths: KeyPairPaths, pair: KeyPair, { platform }: WithPlatform): Promise<void> {
+  await writePrivateFile(pendingFile(paths), pair.certificatePem, { mode: 0o644, platform });
+  await writePrivateFile(paths.keyFile, pair.keyPem, { platform });
   await promotePending(platform, paths);
 }
 
@@ -75,7 +68,7 @@ export async function ensureCa(
   folder: string,
   name: string,
   request: CaRequest,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
   const existing = await readKeyPair(paths, { platform });
@@ -106,8 +99,7 @@ export async function ensureCertificate(
   name: string,
   ca: KeyPair,
   request: CertificateRequest,
-  { force = false, chainPem = "" }: { readonly force?: boolean; readonly chainPem?: string } = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, force = false, chainPem = "" }: WithPlatform & { readonly force?: boolean; readonly chainPem?: string },
 ): Promise<KeyPair> {
   const paths = keyPairPaths(folder, name);
   const existing = force ? undefined : await readKeyPair(paths, { platform });
@@ -119,16 +111,12 @@ export async function ensureCertificate(
 }
 
 /** Reads or creates a key without a certificate, in NAME.key. @returns the PEM */
-export async function ensureSigningKey(
-  folder: string,
-  name: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string> {
+export async function ensureSigningKey(folder: string, name: string, { platform }: WithPlatform): Promise<string> {
   const { keyFile } = keyPairPaths(folder, name);
   const existing = await readOptionalFile(keyFile, { platform });
   if (existing !== undefined) return existing;
   const keyPem = await createSigningKey();
-  await writePrivateFile(keyFile, keyPem, undefined, { platform });
+  await writePrivateFile(keyFile, keyPem, { platform });
   return keyPem;
 }
 

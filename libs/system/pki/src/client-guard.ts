@@ -4,7 +4,7 @@ import type { X509Certificate } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { Server, TLSSocket } from "node:tls";
 import type { Timer } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { anchorsOf, peerChainOf, reachesAnchor } from "./peer-chain.ts";
 
 /** The parts of a verified client certificate that decide about its revocation. */
@@ -73,7 +73,7 @@ export class ClientGuard {
   #anchors: readonly X509Certificate[] = [];
   #caDroppedAtMs = -Infinity;
 
-  constructor(options: ClientGuardOptions, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(options: ClientGuardOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#options = options;
     this.#poll();

@@ -5,7 +5,7 @@
 //  I1. Entries and their marks are only added, so copies merge in any order and no revocation is undone.
 //  I2. Only the supervisor writes ledger.json. Other processes leave files in ledger.d, which it folds in.
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { backdateMs, certificateInfo, publicKeyPin, serialNumberOf } from "./certificate-info.ts";
 import { readOptionalFile, writePrivateFile } from "./private-files.ts";
 
@@ -132,14 +132,11 @@ function isEntry(value: unknown): value is LedgerEntry {
 export function addToLedger(
   folder: string,
   entries: readonly LedgerEntry[],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
-  return writePrivateFile(
-    join(ledgerPaths(folder).inbox, `${platform.random.uuid()}.json`),
-    encodeLedger(entries),
-    undefined,
-    { platform },
-  );
+  return writePrivateFile(join(ledgerPaths(folder).inbox, `${platform.random.uuid()}.json`), encodeLedger(entries), {
+    platform,
+  });
 }
 
 /** The files that have not been folded in yet. */
@@ -156,7 +153,7 @@ async function pendingLedgerFiles(platform: Platform, folder: string): Promise<r
 export async function readLedger(
   folder: string,
   nowMs: number,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly LedgerEntry[]> {
   const ledgers: (readonly LedgerEntry[])[] = [];
   for (const file of [...(await pendingLedgerFiles(platform, folder)), ledgerPaths(folder).file])
@@ -169,14 +166,14 @@ export async function foldLedger(
   folder: string,
   added: readonly LedgerEntry[],
   nowMs: number,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly LedgerEntry[]> {
   const pending = await pendingLedgerFiles(platform, folder);
   const ledger = mergeLedgers([await readLedger(folder, nowMs, { platform }), added], nowMs);
   const { file } = ledgerPaths(folder);
   const content = encodeLedger(ledger);
   if (content !== ((await readOptionalFile(file, { platform })) ?? encodeLedger([])))
-    await writePrivateFile(file, content, undefined, { platform });
+    await writePrivateFile(file, content, { platform });
   for (const folded of pending) await platform.files.rm(folded, { force: true });
   return ledger;
 }

@@ -1,14 +1,13 @@
 // Atomic, durable and owner-only files.
 import { dirname, resolve } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { readPolledFile } from "./polled-files.ts";
 
 /** Replaces a file atomically and fsyncs it and its directory. Missing directories are created with mode 0700. */
 export async function writePrivateFile(
   file: string,
   content: string | Uint8Array,
-  mode = 0o600,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, mode = 0o600 }: WithPlatform & { readonly mode?: number | undefined },
 ): Promise<void> {
   await createDirectory(platform, dirname(file));
   const temporary = `${file}.${platform.random.uuid()}.tmp`;
@@ -23,19 +22,13 @@ export async function writePrivateFile(
 }
 
 /** Creates a directory durably and sets its mode to 0700, also if it already exists. */
-export async function ensurePrivateDirectory(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function ensurePrivateDirectory(directory: string, { platform }: WithPlatform): Promise<void> {
   await createDirectory(platform, directory);
   await platform.files.chmod(directory, 0o700);
 }
 
 /** Reads a UTF-8 file. @returns undefined if it does not exist */
-export async function readOptionalFile(
-  file: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string | undefined> {
+export async function readOptionalFile(file: string, { platform }: WithPlatform): Promise<string | undefined> {
   try {
     return await readPolledFile(platform, file);
   } catch (error) {

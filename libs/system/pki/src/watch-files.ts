@@ -1,5 +1,5 @@
 // Follows credential files by polling, which also works across renames, symlinks and network file systems.
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { KeyPairPaths } from "./certificate-files.ts";
 import { isMatchingPair } from "./certificate-info.ts";
 import type { KeyPair } from "./certificates.ts";
@@ -23,7 +23,7 @@ export interface WatchOptions<T> {
 export function watchFiles(
   files: readonly string[],
   options: WatchOptions<readonly Buffer[]>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): FileWatcher {
   const { intervalMs = 1_000 } = options;
   let applied: readonly Buffer[] = [];
@@ -75,7 +75,7 @@ function versionOf(platform: Platform, file: string): string {
 export function watchKeyPair(
   paths: KeyPairPaths,
   options: WatchOptions<KeyPair>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): FileWatcher {
   return watchFiles(
     [paths.certificateFile, paths.keyFile],

@@ -33,12 +33,13 @@ export interface Platform {
   readonly os: OperatingSystem;
 }
 
-/** The last parameter of a released function, whose other parameters keep their places. */
-export interface OnPlatform<Used extends keyof Platform = keyof Platform> {
-  /** Default: `systemPlatform`. */
-  readonly platform?: Pick<Platform, Used>;
-  /** Every value has it, so `items.map(released)`, which passes an index here, still compiles. */
-  valueOf(): unknown;
+/** The options of a function that has effects. There is no default, so the compiler finds a caller that forgets it. */
+export interface WithPlatform<Used extends keyof Platform = keyof Platform> {
+  readonly platform: Pick<Platform, Used>;
+}
+
+export interface Abortable {
+  readonly signal?: AbortSignal | undefined;
 }
 
 export const systemPlatform: Platform = {

@@ -1,8 +1,8 @@
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { limitConnections } from "@triarch/listener";
+import { limitConnections } from "@triarch/listener/internal";
 import type { Registry } from "prom-client";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 const connectionsMax = 256;
 const requestTimeoutMsDefault = 10_000;
@@ -50,7 +50,7 @@ export function healthReport(name: string, checks: readonly HealthCheck[]): { st
 /** @throws Error with `code` EADDRINUSE, naming host and port, when the port is taken */
 export async function startHealthServer(
   options: HealthServerOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<HealthServer> {
   const timeoutMs = options.requestTimeoutMs ?? requestTimeoutMsDefault;
   const timeouts = {

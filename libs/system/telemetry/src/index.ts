@@ -1,15 +1,3 @@
-export { healthReport, startHealthServer } from "./health-server.ts";
-export type { HealthCheck, HealthServer, HealthServerOptions } from "./health-server.ts";
-export { createLogger, logFd, logLevels, parseLogLevels, silentLogger } from "./logger.ts";
-export type { Logger, LoggerOptions, LogLevel } from "./logger.ts";
-export { Counter, createRegistry, Gauge, Histogram, registerBuildInfo, Registry } from "./metrics.ts";
-export { Buckets, exponentialBuckets, familyHead, familyText, labelText, sampleText } from "./exposition.ts";
-export type { Family, Labels } from "./exposition.ts";
-export { HealthSlis } from "./health-slis.ts";
-export { workQueueMetrics } from "./workqueue-metrics.ts";
-export type { WorkQueueMetrics } from "./workqueue-metrics.ts";
-export { livenessSocketVariable, serveLiveness } from "./liveness-socket.ts";
-export { glibcAllocator, type Allocator } from "./allocator.ts";
-export { shrinkWhenIdle } from "./idle-memory.ts";
-export { forwardingLogger, sentenceLogger, type LogEntry } from "./sentence-logger.ts";
-export { loggerOf, type LoggerOrSay, type Say } from "./compat/say.ts";
+export * from "./internal.ts";
+// These take the place of the exports of the same names above.
+export { createLogger, logFd, serveLiveness, startHealthServer } from "./compat/platform.ts";

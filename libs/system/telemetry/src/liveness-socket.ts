@@ -1,5 +1,5 @@
 // Serves /livez and /readyz to the supervisor on a unix socket. The supervisor restarts a component that stays silent there.
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import type { HealthCheck } from "./health-server.ts";
 
 /** The supervisor sets this environment variable to the socket's path. */
@@ -12,10 +12,11 @@ export interface LivenessOptions {
 }
 
 /** Does nothing without a supervisor. The socket does not keep the program running. */
-export function serveLiveness(
-  { otherThreads = () => Promise.resolve(), readyz = () => [] }: LivenessOptions = {},
-  { platform = systemPlatform }: OnPlatform = {},
-): void {
+export function serveLiveness({
+  platform,
+  otherThreads = () => Promise.resolve(),
+  readyz = () => [],
+}: WithPlatform & LivenessOptions): void {
   const path = platform.process.env[livenessSocketVariable];
   if (path === undefined) return;
   const server = platform.network.createHttpServer({}, (request, response) => {

@@ -1,5 +1,5 @@
 import { pino, type DestinationStream } from "pino";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { withErrorsDescribed } from "./error-fields.ts";
 import { logDestination } from "./log-destination.ts";
 
@@ -50,7 +50,7 @@ export interface LoggerOptions {
   readonly destination?: DestinationStream;
 }
 
-export function createLogger(options: LoggerOptions, { platform = systemPlatform }: OnPlatform = {}): Logger {
+export function createLogger(options: LoggerOptions, { platform }: WithPlatform): Logger {
   const levels = parseLogLevels(options.levels ?? "info");
   const logger = pino(
     {
@@ -73,7 +73,7 @@ export function createLogger(options: LoggerOptions, { platform = systemPlatform
 }
 
 /** A component that runs as a thread of the supervisor is given its own log file. */
-export function logFd({ platform = systemPlatform }: OnPlatform = {}): number {
+export function logFd({ platform }: WithPlatform): number {
   return platform.threads.parentPort === null ? 2 : Number(platform.process.env["TRIARCH_LOG_FD"] ?? 2);
 }
 

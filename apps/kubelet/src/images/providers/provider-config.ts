@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { join, resolve } from "node:path";
 import * as z from "zod/mini";
-import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
+import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import { cacheDurationMs } from "./plugin-response.ts";
 
@@ -80,7 +80,7 @@ export async function loadProviders(
 ): Promise<readonly ProviderConfig[]> {
   const providers: ProviderConfig[] = [];
   for (const source of await configFiles(platform, config)) {
-    const document = validate(schema, await readYamlFile(source, {}, { platform }), source);
+    const document = validate(schema, await readYamlFile(source, { platform }), source);
     for (const [index, given] of document.providers.entries()) {
       const file = resolve(binDir, given.name);
       if (providers.some(({ name }) => name === given.name))

@@ -6,7 +6,7 @@ import { dns1123Subdomain } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock, messageOf, type Timers } from "@triarch/base";
 import { GrpcClient, type Value } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { ConfigError } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 import type { PluginDirectory } from "../plugin-directory.ts";

@@ -9,10 +9,10 @@ import {
   type PersistentVolumeClaimStatus,
 } from "@triarch/apimachinery";
 import { type Clock, messageOf, nextBackoffMs, type Timers } from "@triarch/base";
-import { resourceRefs, type EventRecorder, type KubeClient } from "@triarch/client";
-import type { Informer } from "@triarch/informer";
+import { resourceRefs, type EventRecorder, type KubeClient } from "@triarch/client/internal";
+import type { Informer } from "@triarch/informer/internal";
 import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 import { secretsOf } from "./credentials.ts";

@@ -1,5 +1,5 @@
 import { amounts, claimNameOf, type Pod } from "@triarch/apimachinery";
-import { mountHugePages, mountTmpfs } from "@triarch/machine";
+import { mountHugePages, mountTmpfs } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import type { NodeFacts } from "../../containers/downward-api.ts";
 import { isHugePageMedium, mediumPageBytes } from "../../containers/huge-pages.ts";

@@ -1,4 +1,4 @@
-import { removeMountedTree } from "@triarch/machine";
+import { removeMountedTree } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { uidOf } from "../../model/pod-containers.ts";
 import type { NodeDirectories } from "../node-directories.ts";

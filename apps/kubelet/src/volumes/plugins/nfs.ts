@@ -4,7 +4,7 @@ import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { NFSVolumeSource } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
-import { hasCommand, isMountPoint, runCommand, unmountBelow } from "@triarch/machine";
+import { hasCommand, isMountPoint, runCommand, unmountBelow } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
@@ -30,7 +30,7 @@ export function nfsPlugin(platform: Platform, directories: NodeDirectories, help
           throw new ConfigError(`${helper} is not installed on this node; install nfs-common (Debian) or nfs-utils`);
         }
         await platform.files.mkdir(path, { recursive: true });
-        await runCommand(helper, args, undefined, { platform });
+        await runCommand(helper, args, { platform });
       }
       return { path, readOnly, remote: request.persistentVolume === undefined ? "tenant" : "administrator" };
     },

@@ -1,7 +1,7 @@
 // Carries out the schedule of faults, and reports each one.
 import { setTimeout as delay } from "node:timers/promises";
 import { assertDefined } from "@triarch/base";
-import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver";
+import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver/internal";
 import type { FaultSettings } from "../features.ts";
 import type { FaultKind, InjectedFault } from "../index.ts";
 import { intervalMs, type TimedFaultKind, writeFault } from "./fault-schedule.ts";

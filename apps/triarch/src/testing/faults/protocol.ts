@@ -1,5 +1,5 @@
 // The messages between a `ServerGroup` and its server processes.
-import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver";
+import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver/internal";
 import type { ServerSource } from "../server-source.ts";
 
 export interface StartOrder {

@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver";
+import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver/internal";
 import { loopback, type PortBlock } from "../port-block.ts";
 import type { ServerSource } from "../server-source.ts";
 import type { ServerOrder, ServerReport } from "./protocol.ts";

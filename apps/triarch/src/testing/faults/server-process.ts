@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { startApiServer } from "@triarch/apiserver";
 import { messageOf } from "@triarch/base";
-import type { FaultSource, RunningMaster, WriteFault } from "@triarch/kube-apiserver";
+import type { FaultSource, RunningMaster, WriteFault } from "@triarch/kube-apiserver/internal";
 import { optionsOf } from "../server-source.ts";
 import type { ServerOrder, ServerReport, StartOrder } from "./protocol.ts";
 

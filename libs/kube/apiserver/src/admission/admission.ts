@@ -10,7 +10,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 
 export interface AdmissionRequest {
   readonly resource: ResourceInfo;

@@ -2,7 +2,7 @@
 // for a `system:masters` client certificate.
 import { requestedOrganizations } from "@triarch/api";
 import { deepEqual, type JsonObject, objectAt, semanticEqual, textAt } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import { type AdmissionPlugin, type AdmissionRequest, forbiddenError } from "./admission.ts";
 

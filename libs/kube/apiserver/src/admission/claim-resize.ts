@@ -11,7 +11,7 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, isCore, forbiddenError } from "./admission.ts";
 
 const notBound = "Only bound persistent volume claims can be expanded";

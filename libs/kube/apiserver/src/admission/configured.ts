@@ -1,6 +1,6 @@
 // Reads the objects that configure admission. Every write needs them, and most clusters have none.
 import type { ResourceInfo } from "@triarch/api";
-import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage/internal";
 
 /** Lists a resource's objects, optionally in one namespace, sorted by name. Nearly free if there are none. */
 export function configuredObjects(

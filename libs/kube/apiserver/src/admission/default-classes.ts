@@ -11,7 +11,7 @@ import {
   textAt,
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, isCore } from "./admission.ts";
 
 export function defaultStorageClass(store: ResourceStore): AdmissionPlugin {

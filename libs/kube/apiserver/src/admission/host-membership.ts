@@ -1,8 +1,8 @@
 // Binds a joined agent to one Node object. Without this, a create that is in flight while an administrator deletes the
 // Node would bring the host back, and so would a host that never confirmed its join.
 import { childOf, deepCopy, type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
-import { type Change, type EncodedObject, type ResourceStore } from "@triarch/api-storage";
-import { encodeHostRecord, type HostRecord, isHostRemoved, nodeNameOf } from "@triarch/auth";
+import { type Change, type EncodedObject, type ResourceStore } from "@triarch/api-storage/internal";
+import { encodeHostRecord, type HostRecord, isHostRemoved, nodeNameOf } from "@triarch/auth/internal";
 import { boundResource } from "../identity/bound-objects.ts";
 import { hostRecordKey, hostRecordOf, readHostRecord, removedMessage } from "../identity/removed-hosts.ts";
 import { type AdmissionPlugin, isCore, forbiddenError } from "./admission.ts";

@@ -14,7 +14,7 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, forbiddenError } from "./admission.ts";
 import { configuredObjects } from "./configured.ts";
 import { claimViolations, podViolations } from "./limit-checks.ts";

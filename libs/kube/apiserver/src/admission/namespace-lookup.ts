@@ -3,7 +3,7 @@
 import { findResource } from "@triarch/api";
 import { type JsonObject, notFound, StatusError } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 
 export interface NamespaceLookup {
   /** Resolves to undefined if the namespace does not exist. */

@@ -11,11 +11,11 @@ import {
   semanticEqual,
   textAt,
 } from "@triarch/apimachinery";
-import { nodeLeaseNamespace, nodeNameOf } from "@triarch/auth";
+import { nodeLeaseNamespace, nodeNameOf } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
-import { parseCsr } from "@triarch/pki";
+import { parseCsr } from "@triarch/pki/internal";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, forbiddenError } from "./admission.ts";
 import { changedLabels, forbiddenLabels } from "./node-labels.ts";
 import { referencesOf } from "./pod-references.ts";

@@ -6,7 +6,7 @@ import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import type { StoredRoles } from "../identity/stored-roles.ts";
 import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { AdmissionPlugin } from "./admission.ts";
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from "./certificates.ts";
 import { claimResize } from "./claim-resize.ts";

@@ -13,7 +13,7 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type AdmissionRequest, isCore, forbiddenError } from "./admission.ts";
 
 const toleratedTaints = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];

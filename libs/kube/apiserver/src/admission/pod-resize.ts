@@ -1,6 +1,6 @@
 // PodResizeValidator: rejects a resize that the pod's node could never grant.
 import { findResource } from "@triarch/api";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { addTo, amounts, forbiddenRequest, podRequests, StatusError, type Node, type Pod } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";

@@ -18,7 +18,7 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { AdmissionPlugin, WriteAdmission } from "./admission.ts";
 import { assertFound, type NamespaceLookup } from "./namespace-lookup.ts";
 import { subjectOf } from "./pod-security/check.ts";

@@ -3,7 +3,7 @@ import { findResource } from "@triarch/api";
 import { childOf, type JsonObject, objectAt, setOwn, textAt } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type CreateAdmission, isCore } from "./admission.ts";
 
 const copied = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"];

@@ -3,7 +3,7 @@
 import { charge, type Charged, type ResourceInfo, trackUpdate } from "@triarch/api";
 import { childOf, deepCopy, type JsonObject, type ResourceQuota, typed } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { type Change, type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type Change, type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 
 export interface QuotaRequest {
   readonly charged: Charged;

@@ -4,7 +4,7 @@
 import { charge, type Counted, findResource, hasDeadline } from "@triarch/api";
 import { type JsonObject, typed } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, forbiddenError, type WriteAdmission } from "./admission.ts";
 import { configuredObjects } from "./configured.ts";
 import { QuotaBatcher } from "./quota-batcher.ts";

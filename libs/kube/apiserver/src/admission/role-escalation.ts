@@ -12,11 +12,11 @@ import {
   StatusError,
   typed,
 } from "@triarch/apimachinery";
-import { mastersGroup, missingRights, type PolicyRule, quotedList } from "@triarch/auth";
+import { mastersGroup, missingRights, type PolicyRule, quotedList } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
 import type { AuthorizerChain } from "../identity/authorizer-chain.ts";
 import { ruleOf, type StoredRoles } from "../identity/stored-roles.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type AdmissionRequest, forbiddenError } from "./admission.ts";
 
 const group = "rbac.authorization.k8s.io";

@@ -15,7 +15,7 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type CreateAdmission, isCore, forbiddenError } from "./admission.ts";
 import { mergeTolerations } from "./tolerations.ts";
 

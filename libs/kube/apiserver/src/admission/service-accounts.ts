@@ -16,7 +16,7 @@ import {
 import { assertDefined, flatText, type Rng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { readFresh } from "../identity/bound-objects.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type CreateAdmission, isCore, forbiddenError } from "./admission.ts";
 
 export interface ServiceAccountsOptions {

@@ -1,5 +1,5 @@
 // Front proxy authentication: an aggregated API server trusts our client certificate and the identity headers we send.
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { Headers } from "../tunnel/forwarded-headers.ts";
 
 export interface FrontProxyCredentials {

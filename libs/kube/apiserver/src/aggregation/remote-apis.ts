@@ -3,7 +3,7 @@ import { findResource, type RemoteVersion, resources } from "@triarch/api";
 import { isObject, type JsonObject, listAt, numberAt, objectAt, textAt } from "@triarch/apimachinery";
 import { assertDefined, type Rng, type Timers } from "@triarch/base";
 import { Agent } from "undici";
-import { isReadable, type ResourceStore } from "@triarch/api-storage";
+import { isReadable, type ResourceStore } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
 import { Agents } from "../tunnel/agents.ts";
 import { hostOf } from "../tunnel/proxy-target.ts";

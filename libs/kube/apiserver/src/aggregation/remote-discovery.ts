@@ -2,7 +2,7 @@
 import { readResourceList } from "@triarch/api";
 import { type JsonObject, type JsonValue, parseUntrustedJson } from "@triarch/apimachinery";
 import { connectionFailureText, messageOf, type Timer, type Timers } from "@triarch/base";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import { request } from "undici";
 import type { Platform } from "@triarch/platform";
 import { identityHeaders } from "./front-proxy.ts";

@@ -3,10 +3,10 @@
 // tunnels log one when their response starts and one when it ends.
 import { isIP } from "node:net";
 import { exactJson, microTimeText } from "@triarch/apimachinery";
-import type { RequestAttributes, UserInfo } from "@triarch/auth";
+import type { RequestAttributes, UserInfo } from "@triarch/auth/internal";
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { Counter, type Logger, type Registry as MetricsRegistry } from "@triarch/telemetry";
+import { Counter, type Logger, type Registry as MetricsRegistry } from "@triarch/telemetry/internal";
 import type { ApiResponse } from "../request/response.ts";
 import type { RawRequest } from "../request/raw-request.ts";
 import type { RequestInfo } from "../request/request-info.ts";

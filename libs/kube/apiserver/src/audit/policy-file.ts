@@ -1,6 +1,6 @@
 // The schema of an audit policy. Only a master that has one loads this module, and zod with it.
 import * as z from "zod/mini";
-import { parseYaml, validate } from "@triarch/config-file";
+import { parseYaml, validate } from "@triarch/config-file/internal";
 import { UsageError } from "../usage-error.ts";
 
 const level = z.enum(["None", "Metadata", "Request", "RequestResponse"]);

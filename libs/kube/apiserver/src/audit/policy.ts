@@ -1,6 +1,6 @@
 // Evaluates an audit.k8s.io/v1 policy, as in kube-apiserver's `--audit-policy-file`. The first matching rule applies. A
 // request that matches no rule is not logged.
-import type { RequestAttributes, UserInfo } from "@triarch/auth";
+import type { RequestAttributes, UserInfo } from "@triarch/auth/internal";
 import { parsePolicyFile, type Level, type Stage } from "./policy-file.ts";
 
 export type { Level, Stage };

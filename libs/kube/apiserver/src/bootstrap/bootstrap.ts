@@ -4,11 +4,11 @@
 import { findResource, type ResourceInfo } from "@triarch/api";
 import { deepEqual, type JsonObject, type MutableObject, objectAt, StatusError, textAt } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import { admissionChain } from "../admission/admission.ts";
 import { createObject } from "../registry/create.ts";
 import type { Registry } from "../registry/registry.ts";
-import { type ObjectKey, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ObjectKey, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import { staleAfterMs } from "../services/cluster-ips.ts";
 import { builtInApiServices } from "./api-services.ts";
 import { flowControlManager, flowSchemas, priorityLevels } from "./flow-control.ts";

@@ -2,7 +2,7 @@
 // annotation allows the server to update them.
 import { fixedFlowSchemas, fixedPriorityLevels } from "@triarch/api";
 import { deepCopy, type JsonObject, type MutableObject } from "@triarch/apimachinery";
-import { clusterControllers } from "@triarch/auth";
+import { clusterControllers } from "@triarch/auth/internal";
 
 export const flowControlManager = "api-priority-and-fairness-config-producer-v1";
 

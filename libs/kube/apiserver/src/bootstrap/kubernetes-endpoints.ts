@@ -4,8 +4,8 @@ import { isIPv6 } from "node:net";
 import { type JsonObject, objectAt, textAt, timeText } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
-import { isReadable, type ResourceStore } from "@triarch/api-storage";
+import type { Logger } from "@triarch/telemetry/internal";
+import { isReadable, type ResourceStore } from "@triarch/api-storage/internal";
 import { putOwn, readOrUndefined, resourceOf } from "./bootstrap.ts";
 import { type MasterLeases, masterLeaseTtlSeconds } from "./master-leases.ts";
 

@@ -1,7 +1,7 @@
 // Tracks the serving masters. Each keeps a record attached to its own lease. When a master dies, its lease expires, and
 // the others remove its address from the `kubernetes` service within seconds. As in Kubernetes, the records are at
 // `/registry/masterleases/ADDRESS`. They are not API objects, and are written directly to the store.
-import type { StoreClient } from "@triarch/etcd-server";
+import type { StoreClient } from "@triarch/etcd-server/internal";
 import { utf8 } from "@triarch/base";
 
 export const masterLeasePrefix = "/registry/masterleases/";

@@ -1,6 +1,6 @@
 // Publishes the client CA and the front proxy CA in the ConfigMap that aggregated API servers read and watch.
 import { deepEqual, objectAt } from "@triarch/apimachinery";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { resourceOf, tryEnsure } from "./bootstrap.ts";
 import { authenticationConfigMap } from "./roles.ts";
 import type { Registry } from "../registry/registry.ts";

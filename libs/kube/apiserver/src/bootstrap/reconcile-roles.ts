@@ -1,10 +1,10 @@
 // Adds missing default roles, bindings, rules and subjects. What an administrator added is kept.
 import { isDeepStrictEqual } from "node:util";
 import { type JsonObject, timeText, typed } from "@triarch/apimachinery";
-import { missingRights } from "@triarch/auth";
+import { missingRights } from "@triarch/auth/internal";
 import { ruleOf } from "../identity/stored-roles.ts";
 import type { Registry } from "../registry/registry.ts";
-import { type Decide, StorageError } from "@triarch/api-storage";
+import { type Decide, StorageError } from "@triarch/api-storage/internal";
 import { resourceOf } from "./bootstrap.ts";
 import { autoUpdateAnnotation, defaultRbacObjects, rbacGroup, type RbacObject } from "./roles.ts";
 

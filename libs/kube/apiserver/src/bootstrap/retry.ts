@@ -1,10 +1,10 @@
 // A stalled disk or an election during start-up delays a master; it must not make it exit.
 import { StatusError } from "@triarch/apimachinery";
 import { nextBackoffMs } from "@triarch/base";
-import { StoreError } from "@triarch/etcd-server";
+import { StoreError } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
-import { isCorruptRow, StorageError } from "@triarch/api-storage";
+import type { Logger } from "@triarch/telemetry/internal";
+import { isCorruptRow, StorageError } from "@triarch/api-storage/internal";
 
 const retryForMs = 10 * 60_000;
 const backoff = { firstMs: 50, maxMs: 2_000 };

@@ -1,5 +1,5 @@
 // A compact notation for the tables of default roles. Lists are separated by spaces, and `core` is the core API group.
-import type { PolicyRule } from "@triarch/auth";
+import type { PolicyRule } from "@triarch/auth/internal";
 
 /** Rules by role name. */
 export type RoleTable = Readonly<Record<string, readonly PolicyRule[]>>;

@@ -1,6 +1,6 @@
 // Older Kubernetes versions record Service addresses in a bitmap. After a restore from such a cluster the IPAddress
 // objects are missing, and an address could be allocated twice.
-import { isReadable, StorageError } from "@triarch/api-storage";
+import { isReadable, StorageError } from "@triarch/api-storage/internal";
 import { listAt, objectAt, textAt, timeText, type JsonObject } from "@triarch/apimachinery";
 import type { Registry } from "../registry/registry.ts";
 import { resourceOf } from "./bootstrap.ts";

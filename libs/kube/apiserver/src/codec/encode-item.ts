@@ -1,6 +1,6 @@
 // Encodes one item of a list, or one event of a watch. Any thread can do it.
 import { apiVersionOf, encodeProtobuf, protobufMessage, type ResourceInfo, watchFrame } from "@triarch/api";
-import { type EncodedObject, parseMetadata } from "@triarch/api-storage";
+import { type EncodedObject, parseMetadata } from "@triarch/api-storage/internal";
 import { exactJson, type JsonObject, objectAt, parseExactJson, textAt } from "@triarch/apimachinery";
 import { utf8, utf8Text } from "@triarch/base";
 import { isConverted, servedObject } from "../resources/stored-version.ts";

@@ -1,6 +1,6 @@
 // Encodes lists for responses. JSON and protobuf are copied from the cache where that has the wanted form.
 import { apiVersionOf, inRowOrder, type ResourceInfo, tableFor } from "@triarch/api";
-import type { EncodedObject, ListResult } from "@triarch/api-storage";
+import type { EncodedObject, ListResult } from "@triarch/api-storage/internal";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import { type DocumentResponse, wholeBody } from "../request/response.ts";

@@ -8,7 +8,7 @@ import {
   parseExactJson,
   textAt,
 } from "@triarch/apimachinery";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject } from "@triarch/api-storage/internal";
 import { isConverted, servedObject } from "../resources/stored-version.ts";
 import { type DocumentResponse, statusResponse } from "../request/response.ts";
 import { type Encoding, type Form, negotiateStatus, rejectView } from "./accept.ts";

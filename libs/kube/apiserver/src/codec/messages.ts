@@ -2,7 +2,7 @@
 // the others are encoded per response.
 import { apiVersionOf, firstField, inEnvelope, protobufMessage, type ResourceInfo, typeNameOfKind } from "@triarch/api";
 import { isConverted } from "../resources/stored-version.ts";
-import type { EncodedObject, EncodeForeign } from "@triarch/api-storage";
+import type { EncodedObject, EncodeForeign } from "@triarch/api-storage/internal";
 import type { Form } from "./accept.ts";
 
 const metadataKind = "PartialObjectMetadata";

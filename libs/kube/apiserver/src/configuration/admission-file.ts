@@ -1,7 +1,7 @@
 // Reads an AdmissionConfiguration. Each plugin's own configuration is embedded, or in a file beside it.
 import { dirname, resolve } from "node:path";
 import * as z from "zod/mini";
-import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
+import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import { parseLabels } from "../admission/optional/pod-node-selector.ts";
 import type { PluginConfiguration } from "../admission/plugins.ts";
@@ -113,7 +113,7 @@ export async function readAdmissionFile(
   file: string,
   enabled: ReadonlySet<string>,
 ): Promise<PluginConfiguration> {
-  const { plugins } = validate(admissionFile, await readYamlFile(file, undefined, { platform }), file);
+  const { plugins } = validate(admissionFile, await readYamlFile(file, { platform }), file);
   let result: PluginConfiguration = {};
   for (const [index, { name, path, configuration }] of plugins.entries()) {
     const invalid = (problem: string) =>
@@ -123,7 +123,7 @@ export async function readAdmissionFile(
     const source = path === "" ? `${file}: plugins[${index}].configuration` : resolve(dirname(file), path);
     result = {
       ...result,
-      ...validate(pluginSchemas[name], configuration ?? (await readYamlFile(source, undefined, { platform })), source),
+      ...validate(pluginSchemas[name], configuration ?? (await readYamlFile(source, { platform })), source),
     };
   }
   return result;

@@ -1,7 +1,7 @@
 // Reads an AuthenticationConfiguration: JWT issuers, and the paths that anonymous clients may request.
 import { X509Certificate } from "node:crypto";
 import * as z from "zod/mini";
-import { readYamlFile, validate } from "@triarch/config-file";
+import { readYamlFile, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import type { AuthenticationConfiguration } from "../identity/configured-tokens.ts";
 import { claimMappings, claimRule, mapsUnverifiedEmail, userMapper, userRule } from "./claim-mapping.ts";
@@ -104,7 +104,7 @@ export async function readAuthenticationFile(
 ): Promise<AuthenticationConfiguration> {
   const { jwt, anonymous: given } = validate(
     fileSchema(serviceAccountIssuer),
-    await readYamlFile(file, undefined, { platform }),
+    await readYamlFile(file, { platform }),
     file,
   );
   const isUnrestricted = given === undefined || (given.enabled && given.conditions.length === 0);

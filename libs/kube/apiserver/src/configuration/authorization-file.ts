@@ -2,7 +2,7 @@
 import * as z from "zod/mini";
 import { dns1123Subdomain } from "@triarch/apimachinery";
 import { type CelType, listOf as celList, mapOf, simple, structType } from "@triarch/cel";
-import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
+import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import type { AuthorizationWebhook, AuthorizerStep } from "../identity/authorizer-chain.ts";
 import { readWebhookKubeconfig } from "../identity/webhook-kubeconfig.ts";
@@ -96,7 +96,7 @@ export async function readAuthorizationFile(
   file: string,
   beforeRead: (path: string) => void,
 ): Promise<readonly AuthorizerStep[]> {
-  const { authorizers } = validate(authorizationFile, await readYamlFile(file, undefined, { platform }), file);
+  const { authorizers } = validate(authorizationFile, await readYamlFile(file, { platform }), file);
   const steps: AuthorizerStep[] = [];
   for (const [index, { type, name, webhook: given }] of authorizers.entries()) {
     if (type === "RBAC") steps.push("RBAC");

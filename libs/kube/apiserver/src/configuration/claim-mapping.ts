@@ -1,7 +1,7 @@
 // The rules of one JWT issuer: which claims a token must have, how they become a user, and which users are accepted.
 import * as z from "zod/mini";
 import { dns1123Subdomain, type JsonObject, type JsonValue, ownField } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import { type CelType, dyn, listOf as celList, mapOf, simple, structType } from "@triarch/cel";
 import { compileExpression, type Expression, type Variable } from "./expressions.ts";
 import { listOf, nonEmptyString, optionalString, parsed, unique } from "./schema-parts.ts";

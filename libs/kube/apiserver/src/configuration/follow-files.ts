@@ -1,8 +1,8 @@
 // Keeps a configuration current while its files change. An invalid edit leaves the last valid one in effect.
 import { isDeepStrictEqual } from "node:util";
-import { type FileWatcher, watchFiles } from "@triarch/pki";
+import { type FileWatcher, watchFiles } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 export interface FollowedFiles<T> {
   /** `authentication`, for the log. */

@@ -1,6 +1,6 @@
 // Validates the content of a configuration file that is not on disk yet. The files that it refers to are not read.
 import { decodeText } from "@triarch/base";
-import { parseYaml, validate } from "@triarch/config-file";
+import { parseYaml, validate } from "@triarch/config-file/internal";
 import { parsePolicyFile } from "../audit/policy-file.ts";
 import { admissionFile } from "./admission-file.ts";
 import { fileSchema } from "./authentication-file.ts";

@@ -10,14 +10,14 @@ import {
   unreachableCondition,
 } from "@triarch/api";
 import { deepCopy, exactJson, type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { readRemoteApi } from "../aggregation/remote-apis.ts";
 import type { Discovered, RemoteDiscovery } from "../aggregation/remote-discovery.ts";
 import { readOrUndefined, resourceOf, serverUser } from "../bootstrap/bootstrap.ts";
 import { deleteObject } from "../registry/delete.ts";
 import { readDeleteOptions } from "../registry/delete-options.ts";
 import type { Registry } from "../registry/registry.ts";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject } from "@triarch/api-storage/internal";
 import { endpointSlicesOf, sliceServiceLabel } from "../tunnel/service-resolver.ts";
 import { isOfDefinition, serves } from "./custom-api-services.ts";
 import { type ObjectController, startObjectController } from "./object-controller.ts";

@@ -3,14 +3,14 @@
 import type { ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import { type Logger, type Registry, workQueueMetrics, type WorkQueueMetrics } from "@triarch/telemetry";
+import { type Logger, type Registry, workQueueMetrics, type WorkQueueMetrics } from "@triarch/telemetry/internal";
 import {
   type EncodedObject,
   followResource,
   type ResourceFollower,
   type ResourceStore,
   type WatchEvent,
-} from "@triarch/api-storage";
+} from "@triarch/api-storage/internal";
 
 export interface ObjectControllerOptions {
   readonly store: ResourceStore;

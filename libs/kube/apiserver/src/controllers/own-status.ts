@@ -1,6 +1,6 @@
 // The statuses that the API server maintains itself: accepted names of CustomResourceDefinitions, dangling flow
 // schemas, unavailable aggregated APIs and the default ServiceCIDR. The field managers match kube-apiserver's.
-import { isReadable } from "@triarch/api-storage";
+import { isReadable } from "@triarch/api-storage/internal";
 import {
   acceptNames,
   apiVersionOf,
@@ -23,7 +23,7 @@ import {
   textAt,
   timeText,
 } from "@triarch/apimachinery";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { RemoteDiscovery } from "../aggregation/remote-discovery.ts";
 import { readOrUndefined, resourceOf, serverUser } from "../bootstrap/bootstrap.ts";
 import { deleteObject } from "../registry/delete.ts";

@@ -11,7 +11,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import type { Fence } from "@triarch/api-storage";
+import type { Fence } from "@triarch/api-storage/internal";
 import { assertDefined } from "@triarch/base";
 import type { Api } from "../handlers/api.ts";
 import { requireFence } from "../registry/fence.ts";

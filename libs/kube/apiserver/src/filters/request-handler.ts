@@ -1,8 +1,8 @@
 // The filter chain: authentication, audit, impersonation, flow control, authorization. Measures and logs each request once.
 import { failure, type FailureStatus, internalError, StatusError, unauthorized } from "@triarch/apimachinery";
-import type { RequestAttributes, UserInfo } from "@triarch/auth";
+import type { RequestAttributes, UserInfo } from "@triarch/auth/internal";
 import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Audit, AuditedRequest } from "../audit/audit.ts";
 import type { Fairness, FairRequest } from "../flow-control/fairness.ts";
 import { checkTimeout } from "../flow-control/request-limits.ts";
@@ -13,7 +13,7 @@ import type { RequestDetails } from "../identity/access-review-spec.ts";
 import { impersonate } from "../identity/impersonation.ts";
 import { wantedUser } from "../identity/impersonation-headers.ts";
 import { rejectionOf } from "../identity/rejection.ts";
-import { StorageError } from "@triarch/api-storage";
+import { StorageError } from "@triarch/api-storage/internal";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { failureResponse } from "../codec/encode.ts";
 import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";

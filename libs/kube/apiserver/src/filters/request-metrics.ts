@@ -1,6 +1,6 @@
 // Request counts and durations under kube-apiserver's metric names, so that existing dashboards and alerts work.
 // Recording a request costs one map lookup and a few additions; the exposition text is built only for a scrape.
-import { Buckets, familyText, labelText, sampleText, type Registry } from "@triarch/telemetry";
+import { Buckets, familyText, labelText, sampleText, type Registry } from "@triarch/telemetry/internal";
 import type { RequestInfo } from "../request/request-info.ts";
 import { InflightRequests } from "./inflight-requests.ts";
 

@@ -1,7 +1,7 @@
 // The API priority and fairness metrics, under Kubernetes' names. They are read from the flow controller's counters at
 // scrape time, so they add no cost to a request.
 import type { Buckets, FlowController, FlowStats, PriorityLevel, RejectionReason } from "@triarch/flow-control";
-import { Counter, Gauge, type Histogram, type Registry } from "@triarch/telemetry";
+import { Counter, Gauge, type Histogram, type Registry } from "@triarch/telemetry/internal";
 
 const flowLabels = ["priority_level", "flow_schema"];
 

@@ -4,7 +4,7 @@
 // A request holds its seats until its response is ready. A streamed list holds them until it is sent or the client
 // disconnects, and a watch until its initial events are sent, both for at most `requestTimeoutMs`. Long-running
 // requests (exec, logs, proxies) take no seats.
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { Clock, Timer, Timers } from "@triarch/base";
 import {
   adjustPeriodMs,
@@ -14,9 +14,9 @@ import {
   type PriorityLevelConfig,
   type Ticket,
 } from "@triarch/flow-control";
-import type { Registry as MetricsRegistry } from "@triarch/telemetry";
+import type { Registry as MetricsRegistry } from "@triarch/telemetry/internal";
 import type { ApiResponse, StreamResponse } from "../request/response.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { builtInConfiguration } from "./built-in-configuration.ts";
 import { fairnessMetrics } from "./fairness-metrics.ts";
 import { LoadMonitor } from "./load-monitor.ts";

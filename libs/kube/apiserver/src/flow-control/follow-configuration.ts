@@ -3,10 +3,10 @@
 import type { ResourceInfo } from "@triarch/api";
 import { type JsonObject, StatusError } from "@triarch/apimachinery";
 import type { Timer, Timers } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { ensureFlowControl, serverUser, tryEnsure } from "../bootstrap/bootstrap.ts";
 import { flowControlManager } from "../bootstrap/flow-control.ts";
-import { isReadable, followResource, type ResourceFollower } from "@triarch/api-storage";
+import { isReadable, followResource, type ResourceFollower } from "@triarch/api-storage/internal";
 import type { Registry } from "../registry/registry.ts";
 import { updateObject } from "../registry/update.ts";
 import { type BuiltInObjects, builtInObjects, configurationOf } from "./built-in-configuration.ts";

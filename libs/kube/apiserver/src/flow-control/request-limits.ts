@@ -1,7 +1,7 @@
 // Identifies long-running requests, and limits how long other requests may queue for a seat.
 import { badRequest, StatusError } from "@triarch/apimachinery";
-import type { RequestAttributes } from "@triarch/auth";
-import { parseDurationMs } from "@triarch/etcd-server";
+import type { RequestAttributes } from "@triarch/auth/internal";
+import { parseDurationMs } from "@triarch/etcd-server/internal";
 
 /** The default request timeout. It also limits how long a request holds seats after its response is ready. */
 export const requestTimeoutMs = 60_000;

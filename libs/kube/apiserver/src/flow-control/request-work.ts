@@ -1,9 +1,9 @@
 // Estimates the cost of a request: a list by the number of stored objects, a write by the number of watchers.
 import { findResource } from "@triarch/api";
-import type { RequestAttributes } from "@triarch/auth";
+import type { RequestAttributes } from "@triarch/auth/internal";
 import { listWork, oneSeat, type Work, writeWork } from "@triarch/flow-control";
 import { isTrue } from "../request/request-info.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { WatchCounts } from "./watch-counts.ts";
 
 export interface WorkRequest {

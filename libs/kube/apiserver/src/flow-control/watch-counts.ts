@@ -1,5 +1,5 @@
 // Counts watchers by resource, namespace and name. The estimated cost of a write includes notifying them.
-import type { RequestAttributes } from "@triarch/auth";
+import type { RequestAttributes } from "@triarch/auth/internal";
 
 type Target = RequestAttributes & { readonly kind: "resource" };
 

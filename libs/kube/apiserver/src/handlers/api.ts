@@ -2,7 +2,7 @@
 import { apiVersionOf, type ResourceInfo } from "@triarch/api";
 import { StatusError } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Dispatcher } from "undici";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
 import type { MetricsApi } from "../resource-metrics/metrics-api.ts";

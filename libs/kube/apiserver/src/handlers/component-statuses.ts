@@ -8,7 +8,7 @@ import type { ApiResponse } from "../request/response.ts";
 import { objectResponse } from "../codec/encode.ts";
 import { documentListResponse } from "../codec/encode-list.ts";
 import { readFresh } from "../identity/bound-objects.ts";
-import { StorageError } from "@triarch/api-storage";
+import { StorageError } from "@triarch/api-storage/internal";
 import { type ResourceCall, viewOptions } from "./api.ts";
 
 /** The leader election Lease of each component. */

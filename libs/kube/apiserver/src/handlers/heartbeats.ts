@@ -4,7 +4,7 @@
 import { heartbeatPeriodMs, heartbeatsContentType } from "@triarch/apimachinery";
 import type { Clock, Timer, Timers } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { HealthCheck } from "@triarch/telemetry";
+import type { HealthCheck } from "@triarch/telemetry/internal";
 import type { StreamResponse, StreamSink } from "../request/response.ts";
 
 /** A quarter of the server's streams. Further clients get the ordinary response, and keep polling. */

@@ -14,7 +14,7 @@ import {
 } from "@triarch/apimachinery";
 import { queryInteger } from "../request/query-integer.ts";
 import { isTrue } from "../request/request-info.ts";
-import type { FieldMatcher, LabelMatcher } from "@triarch/api-storage";
+import type { FieldMatcher, LabelMatcher } from "@triarch/api-storage/internal";
 
 export interface ParsedListOptions {
   readonly labelSelector: LabelMatcher | undefined;

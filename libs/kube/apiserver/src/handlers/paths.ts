@@ -1,8 +1,8 @@
 // Serves the non-resource paths, such as health, version and metrics. Discovery and OpenAPI have their own files.
 import { heartbeatsParameter, kubernetesVersion, methodNotAllowed, StatusError } from "@triarch/apimachinery";
-import type { ServiceAccountTokens } from "@triarch/auth";
+import type { ServiceAccountTokens } from "@triarch/auth/internal";
 import type { Platform } from "@triarch/platform";
-import { healthReport, type HealthCheck, type Registry as MetricsRegistry } from "@triarch/telemetry";
+import { healthReport, type HealthCheck, type Registry as MetricsRegistry } from "@triarch/telemetry/internal";
 import { type ApiResponse, type ApiRequest, jsonResponse, textResponse } from "../request/response.ts";
 import { discoveryResponse, type DiscoveryParts } from "./discovery.ts";
 import type { HeartbeatStreams } from "./heartbeats.ts";

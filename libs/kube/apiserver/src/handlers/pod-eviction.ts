@@ -12,8 +12,8 @@ import {
   textAt,
   timeText,
 } from "@triarch/apimachinery";
-import type { Decide, Preconditions } from "@triarch/api-storage";
-import { nodeNameOf } from "@triarch/auth";
+import type { Decide, Preconditions } from "@triarch/api-storage/internal";
+import { nodeNameOf } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
 import { withStatusErrors } from "../request/failures.ts";
 import { type ApiResponse, jsonResponse } from "../request/response.ts";

@@ -9,7 +9,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import { nodeNameOf } from "@triarch/auth";
+import { nodeNameOf } from "@triarch/auth/internal";
 import { selectedValue } from "../request/request-info.ts";
 import type { ResourceCall } from "./api.ts";
 

@@ -21,7 +21,7 @@ import {
   timeText,
   typed,
 } from "@triarch/apimachinery";
-import { type BoundObject, nodeNameOf } from "@triarch/auth";
+import { type BoundObject, nodeNameOf } from "@triarch/auth/internal";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse } from "../request/response.ts";
 import { decodeBody, type ExpectedKind } from "../codec/body.ts";

@@ -22,7 +22,7 @@ import {
   type WatchEnd,
   type WatchEvent,
   type WatchSubscription,
-} from "@triarch/api-storage";
+} from "@triarch/api-storage/internal";
 import { type ResourceCall, viewOptions } from "./api.ts";
 import { type EventBytes, GatheringSink } from "./gathering-sink.ts";
 import { type ParsedListOptions, readListOptions } from "./list-options.ts";

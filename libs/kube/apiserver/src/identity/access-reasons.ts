@@ -10,9 +10,9 @@ import {
   ruleAllows,
   serviceAccountUserName,
   type UserInfo,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
-import { isReadable, type ResourceStore } from "@triarch/api-storage";
+import { isReadable, type ResourceStore } from "@triarch/api-storage/internal";
 import type { StoredRoles } from "./stored-roles.ts";
 
 /** Returns the empty string if there is nothing to report. Cost: O(bindings that apply in the namespace). */

@@ -6,7 +6,7 @@ import {
   parseLabelSelector,
   SelectorError,
 } from "@triarch/apimachinery";
-import type { RequestAttributes, UserInfo } from "@triarch/auth";
+import type { RequestAttributes, UserInfo } from "@triarch/auth/internal";
 
 /** What webhooks learn about a request beyond the attributes that RBAC uses. */
 export interface RequestDetails {

@@ -10,7 +10,7 @@ import {
   type PolicyRule,
   type RequestAttributes,
   type UserInfo,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import type { Platform } from "@triarch/platform";
 import { accessReviewSpec, type RequestDetails } from "./access-review-spec.ts";
 import { ReviewWebhook, type WebhookEndpoint, type WebhookEnvironment } from "./review-webhook.ts";

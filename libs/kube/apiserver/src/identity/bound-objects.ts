@@ -2,9 +2,9 @@
 // account that was just created through another master may not be cached yet.
 import { findResource, type ResourceInfo } from "@triarch/api";
 import { type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
-import type { BoundObjectKind, BoundObjects } from "@triarch/auth";
+import type { BoundObjectKind, BoundObjects } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 
 const plurals: Readonly<Record<BoundObjectKind, string>> = {
   ServiceAccount: "serviceaccounts",

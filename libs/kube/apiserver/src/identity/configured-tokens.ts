@@ -9,7 +9,7 @@ import {
   type TokenAuthentication,
   type TokenVerifier,
   type UserInfo,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import type { Platform } from "@triarch/platform";
 import { type LoginEnvironment, providerEnvironment } from "./oidc-login.ts";
 import { ReviewWebhook, type WebhookEndpoint } from "./review-webhook.ts";

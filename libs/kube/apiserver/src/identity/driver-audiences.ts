@@ -8,7 +8,7 @@ import {
   typed,
   type Volume,
 } from "@triarch/apimachinery";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { assertDefined } from "@triarch/base";
 import { readFresh } from "./bound-objects.ts";
 

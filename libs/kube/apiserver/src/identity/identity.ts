@@ -16,12 +16,12 @@ import {
   serviceAccountTokens,
   type StaticToken,
   type UserInfo,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
-import type { ResourceStore } from "@triarch/api-storage";
-import type { ClientGuard } from "@triarch/pki";
+import type { Logger } from "@triarch/telemetry/internal";
+import type { ResourceStore } from "@triarch/api-storage/internal";
+import type { ClientGuard } from "@triarch/pki/internal";
 import { type AccessReason, accessReasons } from "./access-reasons.ts";
 import { AuthorizerChain } from "./authorizer-chain.ts";
 import { ConfiguredTokens } from "./configured-tokens.ts";

@@ -1,7 +1,7 @@
 // Parses the impersonation headers: `Impersonate-User`, `-Uid`, and the repeatable `-Group` and `-Extra-KEY`.
 import type { IncomingHttpHeaders } from "node:http";
 import { badRequest, StatusError } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 
 const prefix = "impersonate-";
 const extraPrefix = "impersonate-extra-";

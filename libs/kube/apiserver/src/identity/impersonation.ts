@@ -13,7 +13,7 @@ import {
   type RequestAttributes,
   unauthenticatedGroup,
   type UserInfo,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import { forbiddenStatus } from "./rejection.ts";
 
 type Allows = Pick<Authorizer, "allows">;

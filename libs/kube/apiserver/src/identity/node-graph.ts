@@ -1,9 +1,9 @@
 // Relates objects to nodes for the Node authorizer. It reads the watch caches directly, so it has no state to go stale.
 import { findResource } from "@triarch/api";
 import { objectAt, type PersistentVolume, type Pod, textAt, typed } from "@triarch/apimachinery";
-import type { NodeGraph } from "@triarch/auth";
+import type { NodeGraph } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
-import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import { podDependencies } from "./pod-dependencies.ts";
 
 const served = (group: string, plural: string) =>

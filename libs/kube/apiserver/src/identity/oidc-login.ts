@@ -1,9 +1,9 @@
 // Connects the verifiers of ID tokens to their providers over HTTPS.
 import { connectionFailureText } from "@triarch/base";
-import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth";
-import { outboundAgent } from "@triarch/outbound";
+import { type OidcEnvironment, type OidcSettings, oidcVerifier, type TokenVerifier } from "@triarch/auth/internal";
+import { outboundAgent } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { requestJson } from "./request-json.ts";
 
 export type LoginEnvironment = Pick<OidcEnvironment, "audiences" | "clock"> & { readonly logger: Logger };
@@ -24,7 +24,7 @@ export function providerEnvironment(
   return {
     ...environment,
     getJson: async (url) => {
-      const agent = outboundAgent("https:", caPem === undefined ? {} : { ca: [caPem] }, { platform });
+      const agent = outboundAgent("https:", { ...(caPem === undefined ? {} : { ca: [caPem] }), platform });
       return requestJson(platform, url, { agent, signal: platform.timers.timeout(requestTimeoutMs) }).finally(() =>
         agent.destroy(),
       );

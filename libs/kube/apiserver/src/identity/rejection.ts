@@ -1,6 +1,6 @@
 // The responses to requests that are not authorized.
 import { failure, type FailureStatus, forbiddenRequest, internalError } from "@triarch/apimachinery";
-import { forbiddenMessage, type RequestAttributes, type UserInfo } from "@triarch/auth";
+import { forbiddenMessage, type RequestAttributes, type UserInfo } from "@triarch/auth/internal";
 import type { Decision } from "./authorizer-chain.ts";
 import type { Identity } from "./identity.ts";
 

@@ -1,6 +1,6 @@
 // Makes the removal of a host final: its certificates stop working once its Node is deleted.
 import { failure, type JsonObject, objectAt, StatusError, textAt } from "@triarch/apimachinery";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import {
   type Authenticator,
   type CertificateHost,
@@ -9,7 +9,7 @@ import {
   type HostRecord,
   hostRecordName,
   isCertificateRevoked,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import { boundResource } from "./bound-objects.ts";
 
 export const hostRecordKey = (host: string) => ({ namespace: "kube-system", name: hostRecordName(host) });

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { parseUntrustedJson } from "@triarch/base";
-import { type OutboundRequest, outboundRequest } from "@triarch/outbound";
+import { type OutboundRequest, outboundRequest } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
 import { redirectChainMax, redirectTarget } from "../request/webhook-url.ts";
 

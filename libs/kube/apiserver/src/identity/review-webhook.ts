@@ -3,10 +3,10 @@ import { hash } from "node:crypto";
 import type { Agent } from "node:http";
 import { exactJson, isObject, type JsonObject, type JsonValue, objectAt } from "@triarch/apimachinery";
 import { type Clock, connectionFailureText } from "@triarch/base";
-import type { ClusterAccess } from "@triarch/client";
-import { outboundAgent } from "@triarch/outbound";
+import type { ClusterAccess } from "@triarch/client/internal";
+import { outboundAgent } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { cleanUrl } from "../request/webhook-url.ts";
 import { requestJson } from "./request-json.ts";
 import { withRetries } from "./review-retries.ts";
@@ -116,18 +116,15 @@ function agentFor(platform: Platform, access: ClusterAccess): Agent {
     tlsServerName,
     insecureSkipTlsVerify,
   } = access;
-  return outboundAgent(
-    servers[0]?.startsWith("https:") === true ? "https:" : "http:",
-    {
-      ...(caPem !== undefined && { ca: [caPem] }),
-      ...(cert !== undefined && key !== undefined && { clientCertificate: { cert, key } }),
-      tls: {
-        rejectUnauthorized: !insecureSkipTlsVerify,
-        ...(tlsServerName !== undefined && { servername: tlsServerName }),
-      },
+  return outboundAgent(servers[0]?.startsWith("https:") === true ? "https:" : "http:", {
+    ...(caPem !== undefined && { ca: [caPem] }),
+    ...(cert !== undefined && key !== undefined && { clientCertificate: { cert, key } }),
+    tls: {
+      rejectUnauthorized: !insecureSkipTlsVerify,
+      ...(tlsServerName !== undefined && { servername: tlsServerName }),
     },
-    { platform },
-  );
+    platform,
+  });
 }
 
 function credentialHeaders({ token, basicAuth }: ClusterAccess): Readonly<Record<string, string>> {

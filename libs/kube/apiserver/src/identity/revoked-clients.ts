@@ -1,10 +1,10 @@
 // Ends the access of revoked client certificates and of removed hosts, also on the connections that they have open.
 import { failure, objectAt, StatusError, textAt } from "@triarch/apimachinery";
-import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
-import { type Authenticator, hostOfCertificate, isCertificateRevoked } from "@triarch/auth";
-import type { ClientGuard } from "@triarch/pki";
+import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage/internal";
+import { type Authenticator, hostOfCertificate, isCertificateRevoked } from "@triarch/auth/internal";
+import type { ClientGuard } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { boundResource, readFresh } from "./bound-objects.ts";
 import { readHostRecord } from "./removed-hosts.ts";
 

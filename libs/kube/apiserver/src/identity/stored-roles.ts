@@ -12,9 +12,9 @@ import {
   type Subject,
   typed,
 } from "@triarch/apimachinery";
-import { type PolicyRule, serviceAccountUserName, type UserInfo } from "@triarch/auth";
+import { type PolicyRule, serviceAccountUserName, type UserInfo } from "@triarch/auth/internal";
 import { assertDefined } from "@triarch/base";
-import { isCorruptRow, type EncodedObject, type ResourceStore } from "@triarch/api-storage";
+import { isCorruptRow, type EncodedObject, type ResourceStore } from "@triarch/api-storage/internal";
 
 const group = "rbac.authorization.k8s.io";
 

@@ -1,4 +1,4 @@
-import type { ClusterAccess } from "@triarch/client";
+import type { ClusterAccess } from "@triarch/client/internal";
 import type { Platform } from "@triarch/platform";
 
 /** Reads the kubeconfig that describes a webhook. @throws Error that names the file and the field */
@@ -7,7 +7,7 @@ export async function readWebhookKubeconfig(
   file: string,
   beforeRead: (path: string) => void,
 ): Promise<ClusterAccess> {
-  const { readKubeconfig } = await import("@triarch/client");
+  const { readKubeconfig } = await import("@triarch/client/internal");
   const access = await readKubeconfig(file, beforeRead, { platform });
   const unsupported = { exec: access.exec, as: access.impersonate, "proxy-url": access.proxyUrl };
   for (const [field, value] of Object.entries(unsupported)) {

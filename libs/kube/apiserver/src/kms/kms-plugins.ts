@@ -2,9 +2,9 @@
 // without new Secrets, and the plugin may itself be a pod.
 import { assertDefined, type Clock } from "@triarch/base";
 import { type KmsProvider, type KmsSeeds, parseEnvelope, PluginSeeds } from "@triarch/encryption";
-import type { StoreKeyValue } from "@triarch/etcd-server";
+import type { StoreKeyValue } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 /** A plugin may pass each status request on to a service that charges for it. */
 const refreshIntervalMs = 10_000;

@@ -1,5 +1,11 @@
 // A store that holds each row back until its seed has been requested, so that the watch caches can decrypt synchronously.
-import type { StoreClient, StoreRange, StoreWatch, StoreWatchHandlers, WriteOutcome } from "@triarch/etcd-server";
+import type {
+  StoreClient,
+  StoreRange,
+  StoreWatch,
+  StoreWatchHandlers,
+  WriteOutcome,
+} from "@triarch/etcd-server/internal";
 import type { KmsPlugins } from "./kms-plugins.ts";
 
 export interface PreparedStore extends StoreClient {

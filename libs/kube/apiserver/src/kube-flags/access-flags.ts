@@ -1,6 +1,6 @@
 // kube-apiserver's flags for authentication, authorization and admission.
 import { admissionChoiceProblem } from "@triarch/apimachinery";
-import { type OidcSettings, parseTokenFile } from "@triarch/auth";
+import { type OidcSettings, parseTokenFile } from "@triarch/auth/internal";
 import { parseDurationMs } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { AdmissionOptions, AuthenticationOptions, AuthorizationOptions } from "../configuration/access-control.ts";

@@ -1,6 +1,6 @@
 // Calls in both directions over a MessagePort. The errors that decide a response keep their class.
 import type { MessagePort } from "node:worker_threads";
-import { StorageError, type StorageFailure } from "@triarch/api-storage";
+import { StorageError, type StorageFailure } from "@triarch/api-storage/internal";
 import { type FailureStatus, StatusError } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { expectedStatus } from "../request/failures.ts";

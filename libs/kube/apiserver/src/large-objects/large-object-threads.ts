@@ -1,7 +1,7 @@
 // Sends the requests for objects with many values to worker threads, where the limits on work are higher. Writes and
 // reads have a thread each, so that an expensive write does not hold up the watches. ADR 20.
 import { decodeProtobuf, isProtobuf, type ResourceInfo } from "@triarch/api";
-import { isCorruptRow } from "@triarch/api-storage";
+import { isCorruptRow } from "@triarch/api-storage/internal";
 import { type JsonObject, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import { negotiate } from "../codec/accept.ts";

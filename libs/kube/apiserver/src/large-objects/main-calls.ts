@@ -1,6 +1,6 @@
 // What the main thread does for a worker's job: storage, admission and allocation, which need its caches and its state.
 import { findResource, type ResourceInfo } from "@triarch/api";
-import { type EncodedObject, PreparedObject, type UpdateOptions } from "@triarch/api-storage";
+import { type EncodedObject, PreparedObject, type UpdateOptions } from "@triarch/api-storage/internal";
 import { exactJson, type JsonObject, type JsonValue, parseExactJson } from "@triarch/apimachinery";
 import { noteParsedYaml } from "../codec/yaml-thread.ts";
 import { checkMayCreate, type ResourceCall } from "../handlers/api.ts";

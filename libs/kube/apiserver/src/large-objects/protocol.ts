@@ -1,5 +1,5 @@
 // What the main thread and a worker send each other for one job. Objects travel as JSON, which is copied and not parsed.
-import type { GetOptions, ObjectKey, PreparedObject, UpdateOptions, UpdateResult } from "@triarch/api-storage";
+import type { GetOptions, ObjectKey, PreparedObject, UpdateOptions, UpdateResult } from "@triarch/api-storage/internal";
 import type { Admission, AdmissionRequest } from "../admission/admission.ts";
 import type { ItemFormat } from "../codec/encode-item.ts";
 import type { ResourceRequest } from "../request/request-info.ts";

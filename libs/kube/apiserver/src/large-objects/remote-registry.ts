@@ -12,7 +12,7 @@ import {
   storedValues,
   storeKey,
   type UpdateOptions,
-} from "@triarch/api-storage";
+} from "@triarch/api-storage/internal";
 import {
   exactJson,
   type JsonObject,

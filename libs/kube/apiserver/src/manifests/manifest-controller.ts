@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { resources } from "@triarch/api";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { pauseWhenDue } from "../request/pause.ts";
 import type { Handle } from "../request/raw-request.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";

@@ -2,7 +2,7 @@
 // deleted, and an error message may quote a manifest.
 import { hash } from "node:crypto";
 import { type JsonObject, objectAt, textAt, timeText } from "@triarch/apimachinery";
-import { type EncodedObject, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type EncodedObject, isReadable, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import { type Clock, parseUntrustedJson } from "@triarch/base";
 import { resourceOf } from "../bootstrap/bootstrap.ts";
 import type { Inventory, ServerReport } from "./plan-manifests.ts";

@@ -1,7 +1,7 @@
 // Applies and deletes single objects through the server's own filter chain, so that admission and audit see them.
 import { apiVersionOf, type ResourceInfo } from "@triarch/api";
 import { exactJson, isObject, type JsonObject, listAt, objectAt, parseExactJson, textAt } from "@triarch/apimachinery";
-import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import { type Clock, nextBackoffMs } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { wholeBody } from "../request/response.ts";

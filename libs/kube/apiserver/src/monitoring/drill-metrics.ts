@@ -1,8 +1,8 @@
 // The last result of each drill, read from the Drill objects at each scrape.
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/apimachinery";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
-import { Gauge, type Registry } from "@triarch/telemetry";
+import { Gauge, type Registry } from "@triarch/telemetry/internal";
 import type { CustomResources } from "../resources/custom-resources.ts";
 
 const drillsMax = 200;

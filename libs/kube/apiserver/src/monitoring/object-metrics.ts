@@ -1,8 +1,8 @@
 // Metrics that come from the watch caches: object counts, and the availability of aggregated APIs.
 import { isObject, type JsonObject, listAt, objectAt, textAt } from "@triarch/apimachinery";
-import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage";
+import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
-import { Counter, Gauge, type Registry } from "@triarch/telemetry";
+import { Counter, Gauge, type Registry } from "@triarch/telemetry/internal";
 import { resourceOf } from "../bootstrap/bootstrap.ts";
 
 /** Read on each scrape. A resource whose cache has not loaded has no series. */

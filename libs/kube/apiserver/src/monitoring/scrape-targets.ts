@@ -2,7 +2,7 @@
 // have no selector, because those components are not pods. Every master writes the same content.
 import { isIPv6 } from "node:net";
 import { isObject, type JsonObject, listAt, textAt, timeText } from "@triarch/apimachinery";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { putOwn, readOrUndefined, resourceOf, tryEnsure } from "../bootstrap/bootstrap.ts";
 import type { Registry } from "../registry/registry.ts";
 

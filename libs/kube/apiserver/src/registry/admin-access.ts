@@ -3,7 +3,7 @@
 import type { ResourceInfo } from "@triarch/api";
 import { type FieldError, forbidden, isObject, type JsonObject, listAt, objectAt } from "@triarch/apimachinery";
 import { namespaceLookup } from "../admission/namespace-lookup.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 
 const label = "resource.kubernetes.io/admin-access";
 

@@ -2,7 +2,7 @@
 import { findResource, type ResourceInfo } from "@triarch/api";
 import { type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import { StorageError } from "@triarch/api-storage";
+import { StorageError } from "@triarch/api-storage/internal";
 import type { Registry } from "./registry.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { hooksFor } from "./kind-hooks.ts";

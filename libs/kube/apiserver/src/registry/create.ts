@@ -16,7 +16,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import { StorageError, type EncodedObject } from "@triarch/api-storage";
+import { StorageError, type EncodedObject } from "@triarch/api-storage/internal";
 import type { Allocation } from "../services/service-allocator.ts";
 import { withStatusErrors, statusOfStorageError } from "../request/failures.ts";
 import { hooksFor, noAllocation } from "./kind-hooks.ts";

@@ -13,7 +13,7 @@ import {
 } from "@triarch/apimachinery";
 import { queryInteger } from "../request/query-integer.ts";
 import { isTrue } from "../request/request-info.ts";
-import type { Preconditions } from "@triarch/api-storage";
+import type { Preconditions } from "@triarch/api-storage/internal";
 
 export type Propagation = "Foreground" | "Background" | "Orphan";
 

@@ -15,9 +15,9 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import { withStatusErrors } from "../request/failures.ts";
-import type { Change, EncodedObject } from "@triarch/api-storage";
+import type { Change, EncodedObject } from "@triarch/api-storage/internal";
 import { afterDelete } from "./after-delete.ts";
 import type { DeleteOptions } from "./delete-options.ts";
 import { dropServerFields, type Registry } from "./registry.ts";

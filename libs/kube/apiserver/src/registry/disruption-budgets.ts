@@ -21,7 +21,7 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { withStatusErrors } from "../request/failures.ts";
-import type { SelectorValues } from "@triarch/api-storage";
+import type { SelectorValues } from "@triarch/api-storage/internal";
 import type { Registry } from "./registry.ts";
 
 /** Maximum evictions that the controller has not yet confirmed. Beyond it, evictions are rejected. */

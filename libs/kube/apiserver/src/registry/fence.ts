@@ -1,4 +1,4 @@
-import { StorageError, type Fence, type ResourceStore } from "@triarch/api-storage";
+import { StorageError, type Fence, type ResourceStore } from "@triarch/api-storage/internal";
 
 /** Evaluates a fence by a linearizable read, apart from any write. @throws StorageError "fenced" */
 export async function requireFence(store: ResourceStore, fence: Fence): Promise<void> {

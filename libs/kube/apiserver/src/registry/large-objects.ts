@@ -12,7 +12,7 @@ import {
   tooManyValues,
   workLimit,
 } from "@triarch/apimachinery";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
 import type { ApiRequest } from "../request/response.ts";
 import { runStages, yieldToOthers } from "../request/pause.ts";

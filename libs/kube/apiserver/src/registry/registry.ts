@@ -1,13 +1,13 @@
 // What every write needs: storage, admission, a clock and a random source.
 import type { Platform } from "@triarch/platform";
-import type { Registry as MetricsRegistry } from "@triarch/telemetry";
+import type { Registry as MetricsRegistry } from "@triarch/telemetry/internal";
 import type { ResourceInfo } from "@triarch/api";
 import type { JsonObject, MutableObject } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { Clock, Rng } from "@triarch/base";
 import type { Admission } from "../admission/admission.ts";
 import type { ServiceAllocator } from "../services/service-allocator.ts";
-import type { Fence, ResourceStore } from "@triarch/api-storage";
+import type { Fence, ResourceStore } from "@triarch/api-storage/internal";
 import type { Conversions } from "../resources/conversions.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
 

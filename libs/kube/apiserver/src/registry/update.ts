@@ -29,7 +29,7 @@ import {
 import type { Allocation } from "../services/service-allocator.ts";
 import { runStages } from "../request/pause.ts";
 import { withStatusErrors } from "../request/failures.ts";
-import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage";
+import { type Change, type EncodedObject, storeKey } from "@triarch/api-storage/internal";
 import { hooksFor } from "./kind-hooks.ts";
 import { afterDelete } from "./after-delete.ts";
 import { checkNames, prepareCreate } from "./create.ts";

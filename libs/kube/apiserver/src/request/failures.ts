@@ -19,7 +19,7 @@ import {
   tooLargeResourceVersion,
   tooManyRequests,
 } from "@triarch/apimachinery";
-import { StorageError } from "@triarch/api-storage";
+import { StorageError } from "@triarch/api-storage/internal";
 
 /** The object that a failure refers to. */
 export interface Subject {

@@ -1,7 +1,7 @@
 // What the transport passes to the filter chain, and what it gets back.
 import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
-import type { CertificateSubject } from "@triarch/auth";
+import type { CertificateSubject } from "@triarch/auth/internal";
 import type { ApiResponse } from "./response.ts";
 
 /** A fully read request, before authentication. */

@@ -5,7 +5,7 @@
 //   /api/v1/namespaces/NS/finalize           a namespace's own subresource
 //   /api/v1/watch/namespaces/NS/pods/NAME    the legacy form of `?watch=true`
 //   /readyz                                  not a resource
-import type { RequestAttributes } from "@triarch/auth";
+import type { RequestAttributes } from "@triarch/auth/internal";
 
 export interface ResourceRequest {
   readonly kind: "resource";

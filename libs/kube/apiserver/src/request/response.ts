@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
 import { exactJson, type FailureStatus } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { TunnelEnd } from "./tunnel.ts";
 import type { RequestInfo } from "./request-info.ts";
 

@@ -1,6 +1,6 @@
 // The built-in metrics.k8s.io API. It has no APIService object: one that metrics-server installs takes precedence.
 import { findResource, type RemoteVersion } from "@triarch/api";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import {
   badRequest,
   methodNotSupported,

@@ -2,7 +2,7 @@
 import { isObject, objectAt, textAt, type JsonObject, type JsonValue, parseUntrustedJson } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { KubeletAccess } from "../kubelet/kubelet-access.ts";
 import { readSummary, type NodeSample } from "./summary.ts";
 

@@ -22,7 +22,7 @@ import { assertDefined, utf8Text } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
 import { type WebhookClient, WebhookCallError } from "../tunnel/webhook-client.ts";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject } from "@triarch/api-storage/internal";
 import { ConvertedObjects, type Wanted } from "./converted-objects.ts";
 import { convertedKey, storedObject } from "./stored-version.ts";
 

@@ -2,7 +2,7 @@
 // all watchers of a resource need the same object at the same time.
 import type { JsonObject } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { EncodedObject } from "@triarch/api-storage";
+import type { EncodedObject } from "@triarch/api-storage/internal";
 
 /** The cache limit, measured by the size of the stored objects. The oldest entries are evicted first. */
 export const cachedBytesMax = 64 * 1024 * 1024;

@@ -2,7 +2,7 @@
 // cannot evaluate the selector: objects are converted first and filtered here.
 import { type ResourceInfo, strategyFor } from "@triarch/api";
 import { type JsonObject, objectAt } from "@triarch/apimachinery";
-import type { EncodedObject, FieldMatcher, ListResult, WatchEvent } from "@triarch/api-storage";
+import type { EncodedObject, FieldMatcher, ListResult, WatchEvent } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
 import { servedObject } from "./stored-version.ts";

@@ -10,7 +10,7 @@ import {
   followResource,
   type ResourceFollower,
   type ResourceStore,
-} from "@triarch/api-storage";
+} from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
 
 export interface CustomResources {

@@ -7,7 +7,7 @@ import { type WebhookClient, webhookClient } from "../tunnel/webhook-client.ts";
 import { createNamespaceDefaults } from "../bootstrap/bootstrap.ts";
 import { loadAdmission } from "../configuration/access-control.ts";
 import type { Identity } from "../identity/identity.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { conversions } from "../resources/conversions.ts";
 import { customResourceLookup } from "../resources/custom-resources.ts";
 import type { Registry } from "../registry/registry.ts";

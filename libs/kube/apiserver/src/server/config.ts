@@ -1,8 +1,8 @@
 // Reads a master's YAML configuration file: its name, addresses, certificates and options. Every error names the
 // offending key.
-import { parseTokenFile } from "@triarch/auth";
+import { parseTokenFile } from "@triarch/auth/internal";
 import { messageOf } from "@triarch/base";
-import { parseYaml, validate } from "@triarch/config-file";
+import { parseYaml, validate } from "@triarch/config-file/internal";
 import type { Platform } from "@triarch/platform";
 import { parseListenAddress, UsageError } from "../usage-error.ts";
 import { masterConfig, type MasterConfig } from "./config-schema.ts";

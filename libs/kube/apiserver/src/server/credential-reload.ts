@@ -3,9 +3,9 @@
 // A credential is a plain object of PEM strings. Its users read the fields for each new connection or token, so a reload
 // validates the new contents and then assigns all fields at once. Invalid files leave the previous contents in use.
 import { decodeText } from "@triarch/base";
-import { certificateExpiryMs, type FileWatcher, isMatchingPair, watchFiles } from "@triarch/pki";
+import { certificateExpiryMs, type FileWatcher, isMatchingPair, watchFiles } from "@triarch/pki/internal";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import { Gauge, type Logger, type Registry } from "@triarch/telemetry";
+import { Gauge, type Logger, type Registry } from "@triarch/telemetry/internal";
 
 /** The files behind one TLS credential. */
 export interface TlsFiles {

@@ -1,5 +1,5 @@
 // The credentials of the API thread, kept current by a `CredentialReloader`.
-import { signingKey, verificationKeys } from "@triarch/auth";
+import { signingKey, verificationKeys } from "@triarch/auth/internal";
 import type { Platform } from "@triarch/platform";
 import type { ServiceAccountKeys } from "../identity/identity.ts";
 import type { ServeApiOptions } from "./api-server.ts";

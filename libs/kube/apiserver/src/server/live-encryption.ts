@@ -1,5 +1,5 @@
 // Follows `encryption.keysFile`, so that the keys of Secrets change without a restart.
-import type { StoredResource } from "@triarch/api-storage";
+import type { StoredResource } from "@triarch/api-storage/internal";
 import {
   combineConfigurations,
   parseEncryptionConfiguration,

@@ -1,8 +1,8 @@
 // Starts and stops one master: the store thread and the API server that uses it.
-import type { StaticToken } from "@triarch/auth";
-import type { StoreClient } from "@triarch/etcd-server";
+import type { StaticToken } from "@triarch/auth/internal";
+import type { StoreClient } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
-import { createLogger, createRegistry, type Logger } from "@triarch/telemetry";
+import { createLogger, createRegistry, type Logger } from "@triarch/telemetry/internal";
 import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
 import type { AuditOptions } from "../audit/audit.ts";
 import type { ServerTls } from "../transport/app.ts";

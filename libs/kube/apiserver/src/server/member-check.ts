@@ -1,8 +1,8 @@
 // The `etcd` check of /livez and /healthz. It fails while this server's own member does not respond. A lost quorum fails
 // only /readyz, because restarting the server would not bring it back.
 import type { Clock } from "@triarch/base";
-import type { StoreClient } from "@triarch/etcd-server";
-import type { HealthCheck } from "@triarch/telemetry";
+import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { HealthCheck } from "@triarch/telemetry/internal";
 
 const silenceMaxMs = 10_000;
 /** Anonymous clients can request the check. */

@@ -1,9 +1,9 @@
 // The `etcd` check of /readyz. It fails while this master cannot complete a linearizable read, which covers a partition,
 // a lost quorum and a store that lags. Clients move their requests and watches off a master that fails it.
 import type { Timers } from "@triarch/base";
-import type { StoreClient } from "@triarch/etcd-server";
+import type { StoreClient } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
-import type { HealthCheck } from "@triarch/telemetry";
+import type { HealthCheck } from "@triarch/telemetry/internal";
 
 /** Time is counted in ticks, so that a pause of this thread is not mistaken for a lost quorum. */
 const tickMs = 200;

@@ -2,7 +2,7 @@
 import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
 import type { Clock } from "@triarch/base";
 import { type KmsSeeds, transformerFor } from "@triarch/encryption";
-import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
+import { openResourceStore, type ResourceStore } from "@triarch/api-storage/internal";
 import type { Platform } from "@triarch/platform";
 import { encodeForeign } from "../codec/messages.ts";
 import { storedResource } from "../resources/stored-version.ts";

@@ -1,5 +1,5 @@
 // The `serviceAccounts`, `oidc` and `encryption` sections of a master's configuration, and the files to reload.
-import type { OidcSettings } from "@triarch/auth";
+import type { OidcSettings } from "@triarch/auth/internal";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import { messageOf } from "@triarch/base";
 import type { AccessOptions } from "./access-config.ts";

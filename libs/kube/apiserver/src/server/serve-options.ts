@@ -1,9 +1,9 @@
-import type { StoredResource } from "@triarch/api-storage";
+import type { StoredResource } from "@triarch/api-storage/internal";
 import type { KmsSeeds, Transformer } from "@triarch/encryption";
-import type { StaticToken } from "@triarch/auth";
+import type { StaticToken } from "@triarch/auth/internal";
 import type { Clock } from "@triarch/base";
-import type { StoreClient } from "@triarch/etcd-server";
-import type { Logger, Registry as MetricsRegistry } from "@triarch/telemetry";
+import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { Logger, Registry as MetricsRegistry } from "@triarch/telemetry/internal";
 import type { AuditOptions } from "../audit/audit.ts";
 import type { FrontProxyCredentials } from "../aggregation/front-proxy.ts";
 import type { ServerTls } from "../transport/app.ts";

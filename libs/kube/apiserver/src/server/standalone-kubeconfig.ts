@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { renderKubeconfig } from "@triarch/client";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import { renderKubeconfig } from "@triarch/client/internal";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { standaloneFiles, type StandaloneOptions } from "./standalone.ts";
 
@@ -25,6 +25,6 @@ export async function writeStandaloneKubeconfig(
     : { ...(token !== undefined && { token }) };
   const access = { servers: [server], insecureSkipTlsVerify: false, ...credentials };
   const content = renderKubeconfig({ cluster, user: "admin" }, server, access);
-  await writePrivateFile(file, content, 0o600, { platform });
+  await writePrivateFile(file, content, { mode: 0o600, platform });
   return file;
 }

@@ -1,8 +1,8 @@
 // A standalone API server on a one-member store, for testing operators and clients.
 import { join } from "node:path";
-import type { StaticToken } from "@triarch/auth";
-import { ensureCa, ensureCertificate, ensureSigningKey } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { StaticToken } from "@triarch/auth/internal";
+import { ensureCa, ensureCertificate, ensureSigningKey } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { frontProxyName } from "../aggregation/front-proxy.ts";
 import type { MasterOptions } from "./master.ts";
 import type { StoreThreadOptions } from "./store-worker.ts";
@@ -35,10 +35,7 @@ export function standaloneFiles(dataDir: string): {
   return { ca: file("ca.crt"), adminCert: file("admin.crt"), adminKey: file("admin.key") };
 }
 
-export async function standaloneMaster(
-  options: StandaloneOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<MasterOptions> {
+export async function standaloneMaster(options: StandaloneOptions, { platform }: WithPlatform): Promise<MasterOptions> {
   const { dataDir, port, token, secure, serviceCidr, historyMs, logLevels } = options;
   return {
     ...singleMember(dataDir),
@@ -96,7 +93,6 @@ async function ownCertificates(
       nowMs,
       validityDays,
     },
-    undefined,
     { platform },
   );
   await ensureCertificate(
@@ -110,7 +106,6 @@ async function ownCertificates(
       nowMs,
       validityDays,
     },
-    undefined,
     { platform },
   );
   const frontCa = await ensureCa(
@@ -133,7 +128,6 @@ async function ownCertificates(
       nowMs,
       validityDays,
     },
-    undefined,
     { platform },
   );
   return {

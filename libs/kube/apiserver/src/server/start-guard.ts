@@ -1,5 +1,5 @@
 // Connects a server to the revocation of client certificates and to the removal of hosts.
-import { ClientGuard, revokedFileBeside } from "@triarch/pki";
+import { ClientGuard, revokedFileBeside } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { followHostRemovals, type RemovalOptions } from "../identity/revoked-clients.ts";
 import type { ServeApiOptions } from "./serve-options.ts";

@@ -1,7 +1,7 @@
 // Builds a server's authentication and authorization, and keeps them in step with their configuration files.
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { Clock } from "@triarch/base";
-import { createSigningKey, type ClientGuard } from "@triarch/pki";
+import { createSigningKey, type ClientGuard } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { controllerUsers } from "../bootstrap/roles.ts";
 import { loadAuthentication, loadAuthorization } from "../configuration/access-control.ts";

@@ -1,5 +1,5 @@
 // Reports start-up steps as health checks, under the names of the Kubernetes post-start hooks that do the same work.
-import type { HealthCheck } from "@triarch/telemetry";
+import type { HealthCheck } from "@triarch/telemetry/internal";
 
 const hooks = (...names: readonly string[]): string[] => names.map((name) => `poststarthook/${name}`);
 

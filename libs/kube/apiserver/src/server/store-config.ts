@@ -1,13 +1,13 @@
 // Reads the `store` section of a master's configuration: the space quota, compaction, hash checks, etcd auth tokens and
 // scheduled snapshots. Every setting has a default.
-import { checkSchedule, type Installation, type SnapshotSchedule } from "@triarch/archive";
+import { checkSchedule, type Installation, type SnapshotSchedule } from "@triarch/archive/internal";
 import {
   parseAuthToken,
   parseAutoCompaction,
   parseDurationMs,
   type AutoCompactionPolicy,
   type TokenOptions,
-} from "@triarch/etcd-server";
+} from "@triarch/etcd-server/internal";
 import type { MasterConfig } from "./config-schema.ts";
 import type { ConfigSource } from "./config-source.ts";
 

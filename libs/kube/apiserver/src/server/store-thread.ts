@@ -2,11 +2,11 @@
 // port, and stops on request.
 import type { MessagePort } from "node:worker_threads";
 import { assertDefined, messageOf } from "@triarch/base";
-import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc";
-import { serveStore, startStoreMember, type StartExtension } from "@triarch/etcd-server";
+import { startEtcdGrpc, startWaitingPort, type EtcdGrpc } from "@triarch/etcd-grpc/internal";
+import { serveStore, startStoreMember, type StartExtension } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
-import { createLogger, createRegistry, silentLogger, type Logger, type Registry } from "@triarch/telemetry";
-import { revokedFileBeside } from "@triarch/pki";
+import { createLogger, createRegistry, silentLogger, type Logger, type Registry } from "@triarch/telemetry/internal";
+import { revokedFileBeside } from "@triarch/pki/internal";
 import { CredentialReloader } from "./credential-reload.ts";
 import { raiseDuringElections } from "./election-priority.ts";
 import { knownMembers, movedPeerUrl } from "./moved-peers.ts";

@@ -1,6 +1,6 @@
 // The API thread's handle on the store thread: it starts the thread, connects the bridge and detects its exit.
 import type { Worker } from "node:worker_threads";
-import { connectStore, type StoreClient } from "@triarch/etcd-server";
+import { connectStore, type StoreClient } from "@triarch/etcd-server/internal";
 import type { Platform } from "@triarch/platform";
 import type { ListenAddress } from "../transport/listeners.ts";
 import type { CredentialFiles } from "./credential-reload.ts";

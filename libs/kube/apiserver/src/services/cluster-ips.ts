@@ -16,7 +16,7 @@ import {
   timeText,
 } from "@triarch/apimachinery";
 import { assertDefined, type Clock, type Rng } from "@triarch/base";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import { contains, parseServiceCidr, randomAddress, type ServiceCidr, type ServiceCidrs } from "./service-cidr.ts";
 
 /** Random addresses tried before the range is searched in order. */

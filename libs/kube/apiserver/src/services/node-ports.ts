@@ -12,7 +12,7 @@ import {
   textAt,
 } from "@triarch/apimachinery";
 import { assertDefined, type Rng } from "@triarch/base";
-import { isReadable, type ResourceStore, type StoredResource } from "@triarch/api-storage";
+import { isReadable, type ResourceStore, type StoredResource } from "@triarch/api-storage/internal";
 
 export const nodePortFirst = 30_000;
 export const nodePortLast = 32_767;

@@ -15,7 +15,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import { StorageError } from "@triarch/api-storage";
+import { StorageError } from "@triarch/api-storage/internal";
 import type { ClusterIps, ServiceName } from "./cluster-ips.ts";
 import { isNodePort, nodePortFirst, nodePortLast, type NodePorts, portsOf } from "./node-ports.ts";
 import { planChangedPorts, planNewPorts } from "./port-plan.ts";

@@ -1,7 +1,7 @@
 // Configures fastify, which provides the server (TLS with ALPN, or plain HTTP) and accepts WebSockets.
 import websocket from "@fastify/websocket";
 import { failure, type FailureStatus, StatusError } from "@triarch/apimachinery";
-import { followSecureContext } from "@triarch/pki";
+import { followSecureContext } from "@triarch/pki/internal";
 import { fastify, type FastifyInstance } from "fastify";
 import type { Platform } from "@triarch/platform";
 import { bodyBytesMax, headerBytesMax, type TransportLimits } from "./limits.ts";

@@ -1,7 +1,7 @@
 // Serves several addresses with one server. Each address has its own listening sockets, which pass their connections to
 // the server.
 import type { AddressInfo, Server, Socket } from "node:net";
-import { ConnectionBudget } from "@triarch/listener";
+import { ConnectionBudget } from "@triarch/listener/internal";
 import type { Platform } from "@triarch/platform";
 
 export interface ListenAddress {

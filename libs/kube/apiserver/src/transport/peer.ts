@@ -2,7 +2,7 @@
 // it is read once per connection.
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
-import type { CertificateSubject } from "@triarch/auth";
+import type { CertificateSubject } from "@triarch/auth/internal";
 
 type PeerCertificate = CertificateSubject | "untrusted" | undefined;
 

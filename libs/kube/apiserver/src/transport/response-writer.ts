@@ -1,6 +1,6 @@
 // Writes a handler's response: a whole document, a list in parts, or the start of a stream.
 import { internalError, tooManyRequests } from "@triarch/apimachinery";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import {
   type BodyPart,
   type DocumentResponse,

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from "node:http";
 import { internalError, tooManyRequests } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { type TunnelEnd, tunnelsMax } from "../request/tunnel.ts";
 import { statusResponse } from "../request/response.ts";
 import { warningHeaders } from "./warnings.ts";

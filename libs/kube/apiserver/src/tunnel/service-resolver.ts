@@ -13,7 +13,7 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined, connectionFailureText, type Rng } from "@triarch/base";
 import { withStatusErrors } from "../request/failures.ts";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import { isPort, isProxyableAddress, type NamedTarget } from "./proxy-target.ts";
 import type { Dispatcher } from "undici";
 import type { UpstreamTls } from "./upstream-upgrade.ts";

@@ -11,8 +11,8 @@ import {
 } from "@triarch/apimachinery";
 import { assertDefined, connectionFailureText, type Rng } from "@triarch/base";
 import { Agent, request } from "undici";
-import { type ResourceStore, StorageError } from "@triarch/api-storage";
-import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound";
+import { type ResourceStore, StorageError } from "@triarch/api-storage/internal";
+import { outboundAgent, outboundRequest, trustedCertificates, type OutboundRequest } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
 import { cleanPath, cleanUrl, redirectChainMax, redirectTarget } from "../request/webhook-url.ts";
 import { Agents } from "./agents.ts";
@@ -112,7 +112,7 @@ function makeAgent(caBundle: string): Agent {
 }
 
 function makeUrlAgent(platform: Platform, caBundle: string) {
-  const agent = outboundAgent("https:", caBundle === "" ? {} : { ca: decodeBundle(caBundle) }, { platform });
+  const agent = outboundAgent("https:", { ...(caBundle === "" ? {} : { ca: decodeBundle(caBundle) }), platform });
   agent.maxSockets = connectionsPerAddressMax;
   return {
     request: async (url: string, options: Omit<OutboundRequest, "agent">) => {

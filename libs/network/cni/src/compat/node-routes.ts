@@ -1,7 +1,8 @@
 // Routes between nodes: each node's pod network lies behind the node's own address. A pure plan and its execution with
 // `ip route`, in the current network namespace.
 import type { Node } from "@triarch/apimachinery";
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { routeProtocol } from "../routing.ts";
 
 export interface NodeRoute {
@@ -41,9 +42,11 @@ export function planNodeRoutes(nodes: readonly Node[], ownName: string, present:
 export async function syncNodeRoutes(nodes: readonly Node[], ownName: string): Promise<RoutePlan> {
   const plan = planNodeRoutes(nodes, ownName, await presentRoutes());
   for (const { podCidr } of plan.remove)
-    await runCommand("ip", ["route", "del", podCidr, "proto", String(routeProtocol)]);
+    await runCommand("ip", ["route", "del", podCidr, "proto", String(routeProtocol)], { platform: systemPlatform });
   for (const { podCidr, via } of plan.replace) {
-    await runCommand("ip", ["route", "replace", podCidr, "via", via, "proto", String(routeProtocol)]);
+    await runCommand("ip", ["route", "replace", podCidr, "via", via, "proto", String(routeProtocol)], {
+      platform: systemPlatform,
+    });
   }
   return plan;
 }
@@ -54,11 +57,13 @@ export async function syncNodeRoutes(nodes: readonly Node[], ownName: string): P
  */
 export async function removeNodeRoutes(): Promise<void> {
   for (const { podCidr } of await presentRoutes()) {
-    await runCommand("ip", ["route", "del", podCidr, "proto", String(routeProtocol)]);
+    await runCommand("ip", ["route", "del", podCidr, "proto", String(routeProtocol)], { platform: systemPlatform });
   }
 }
 
 async function presentRoutes(): Promise<readonly NodeRoute[]> {
-  const text = await runCommand("ip", ["-4", "route", "show", "proto", String(routeProtocol)]);
+  const text = await runCommand("ip", ["-4", "route", "show", "proto", String(routeProtocol)], {
+    platform: systemPlatform,
+  });
   return [...text.matchAll(/^(\S+) via (\S+)/gm)].map((match) => ({ podCidr: match[1] ?? "", via: match[2] ?? "" }));
 }

@@ -3,7 +3,8 @@ import { mkdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { confinedNames } from "@triarch/base";
 import type { PodIdentity } from "@triarch/cri";
-import { LogLayout, rotatedFile } from "@triarch/pod-logs";
+import { systemPlatform } from "@triarch/platform";
+import { LogLayout, rotatedFile } from "@triarch/pod-logs/internal";
 import { labelNames, podOf } from "../labels.ts";
 import type { ContainerStatus } from "../records.ts";
 
@@ -13,7 +14,7 @@ export class LogFiles {
   readonly #layout: LogLayout;
 
   constructor(logDir: string) {
-    this.#layout = new LogLayout(logDir);
+    this.#layout = new LogLayout(logDir, { platform: systemPlatform });
   }
 
   podDirectory(pod: PodIdentity): string {

@@ -3,7 +3,7 @@ import { open, stat, type FileHandle } from "node:fs/promises";
 import { PassThrough, pipeline, type Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LogOptions } from "@triarch/cri";
-import { rotatedFile } from "@triarch/pod-logs";
+import { rotatedFile } from "@triarch/pod-logs/internal";
 import { LogDecoder, newline } from "./log-lines.ts";
 
 const chunkBytes = 64 * 1024;

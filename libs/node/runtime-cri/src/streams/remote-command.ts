@@ -3,7 +3,7 @@
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import type { CommandEnd, ContainerStreams } from "@triarch/cri";
-import type { SpdyStream } from "@triarch/streaming";
+import type { SpdyStream } from "@triarch/streaming/internal";
 import { openSession, textOf } from "./spdy-session.ts";
 
 interface Status {

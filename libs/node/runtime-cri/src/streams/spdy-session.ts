@@ -2,7 +2,7 @@
 import { request as httpRequest } from "node:http";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
-import { SpdyConnection, type SpdyStream } from "@triarch/streaming";
+import { SpdyConnection, type SpdyStream } from "@triarch/streaming/internal";
 
 export interface SpdySession {
   open(headers: Readonly<Record<string, string>>): SpdyStream;

@@ -1,7 +1,7 @@
 // Administrator access to the API and the etcd ports, from a data directory or from a kubeconfig.
 import { join } from "node:path";
 import { seededRng } from "@triarch/base";
-import type { BalancedKubeClient } from "@triarch/client";
+import type { BalancedKubeClient } from "@triarch/client/internal";
 import {
   etcdTls,
   readTls,
@@ -12,9 +12,9 @@ import {
   type ClientTls,
   type DirectoryOf,
   type SupervisedDirectory,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { typedSettings, type SecretsKeys, type ServerEndpoint, type Settings } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** Names a cluster. A kubeconfig takes precedence over the data directory. */
 export interface ClusterTarget {
@@ -54,17 +54,14 @@ export interface AdminAccess extends ClusterConnection {
 /** @throws OperationError if the target has no administrator's credentials, or no remote server responds */
 export async function openCluster(
   { dataDir, kubeconfig }: ClusterTarget,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterConnection> {
   if (kubeconfig === undefined) return openAdminAccess(dataDir, { platform });
   return (await import("./remote-access.ts")).openRemoteCluster(platform, kubeconfig);
 }
 
 /** @throws OperationError for a kind of directory that has no admin credentials */
-export async function openAdminAccess(
-  dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<AdminAccess> {
+export async function openAdminAccess(dataDir: string, { platform }: WithPlatform): Promise<AdminAccess> {
   const directory = await requireDataDirectory(dataDir, ["local", "server"], { platform });
   const { spec, paths } = directory;
   const { settings = {} } = spec;
@@ -83,11 +80,11 @@ export async function openAdminAccess(
       return storeTls;
     },
     renewEtcdTls: async () => void (storeTls = await etcdTls(paths, { platform })),
-    adminTls: () => readTls(paths, "admin", undefined, { platform }),
+    adminTls: () => readTls(paths, "admin", { platform }),
     readEncryptionFile: async () =>
       encryptionFile === undefined ? undefined : platform.files.readFile(encryptionFile),
     readSecretsKeys: async () => (await readKeyring(paths.pki, { platform })).secrets,
-    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, requestTimeoutMs, { platform }),
+    connect: (userAgent, requestTimeoutMs) => connectWith(paths.kubeconfig, userAgent, { requestTimeoutMs, platform }),
   };
 }
 
@@ -95,8 +92,7 @@ export async function openAdminAccess(
 export async function connectWith(
   kubeconfig: string,
   userAgent: string,
-  requestTimeoutMs = 10_000,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, requestTimeoutMs = 10_000 }: WithPlatform & { readonly requestTimeoutMs?: number | undefined },
 ): Promise<BalancedKubeClient> {
   const { kubeClientFromFile } = await import("../api/balanced-client.ts");
   return kubeClientFromFile(

@@ -3,7 +3,7 @@
 // After that server's first failure, the balanced client takes over.
 import { once } from "node:events";
 import type { ClientHttp2Session, IncomingHttpHeaders } from "node:http2";
-import { typedClient, type BalancedKubeClient, type FinalResponse, type HttpRequest } from "@triarch/client";
+import { typedClient, type BalancedKubeClient, type FinalResponse, type HttpRequest } from "@triarch/client/internal";
 import { OperationError } from "@triarch/operation";
 import type { ClusterConnection } from "./admin-access.ts";
 

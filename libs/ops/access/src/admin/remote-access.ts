@@ -1,13 +1,13 @@
 // Access from another machine. A server's supervisor trades an administrator's client certificate for a short-lived one
 // of the etcd CA. Its key exists only in this process.
 import { seededRng } from "@triarch/base";
-import { createKubeClient, loadKubeconfig, type ClusterAccess } from "@triarch/client";
-import { serverCommonName, type ClientTls } from "@triarch/host-files";
+import { createKubeClient, loadKubeconfig, type ClusterAccess } from "@triarch/client/internal";
+import { serverCommonName, type ClientTls } from "@triarch/host-files/internal";
 import type { SecretsKeys } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { createCsr } from "@triarch/pki";
+import { createCsr } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure, requestJson } from "@triarch/supervisor";
+import { HttpFailure, requestJson } from "@triarch/supervisor/internal";
 import type { ClusterConnection } from "./admin-access.ts";
 
 /** The response of POST /v1/access, whose request is `{ csrPem }`. */

@@ -1,7 +1,7 @@
 // Drains a node through the Eviction API, one step at a time. A step never waits for a pod, so a leader task can repeat it.
 import type { Node, Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { messageOf } from "@triarch/operation";
 import { listObjects } from "./list-objects.ts";
 import { hasStatus, ifExists, objectKey } from "./objects.ts";

@@ -1,5 +1,5 @@
 // Consistent lists, read in pages. A kind that is not served is an `ApiError` 404, never an empty list.
-import type { KubeClient, KubeObject, ListOptions, ObjectList, ResourceRef } from "@triarch/client";
+import type { KubeClient, KubeObject, ListOptions, ObjectList, ResourceRef } from "@triarch/client/internal";
 import { hasStatus } from "./objects.ts";
 
 export type Selection = Pick<ListOptions, "namespace" | "labelSelector" | "fieldSelector">;

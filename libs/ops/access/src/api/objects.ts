@@ -5,7 +5,7 @@ import {
   type KubeObject,
   type ObjectKey,
   type ResourceRef,
-} from "@triarch/client";
+} from "@triarch/client/internal";
 import { OperationError } from "@triarch/operation";
 
 /** For a name that a peer or a stored object supplies. @throws OperationError "rejected" unless it is one segment of a path */

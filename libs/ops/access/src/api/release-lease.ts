@@ -1,8 +1,8 @@
 import type { Lease } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import type { Topology } from "@triarch/host-files";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { LeaseCandidate } from "@triarch/supervisor";
+import { resourceRefs } from "@triarch/client/internal";
+import type { Topology } from "@triarch/host-files/internal";
+import type { WithPlatform } from "@triarch/platform";
+import type { LeaseCandidate } from "@triarch/supervisor/internal";
 import { ifExists } from "./objects.ts";
 import { serverClient } from "./server-client.ts";
 
@@ -18,7 +18,7 @@ export async function releaseLease(
   topology: Topology,
   { name, identity }: LeaseCandidate,
   signal: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<boolean> {
   for (let attempt = 0; ; attempt += 1) {
     try {

@@ -9,10 +9,10 @@ import {
   type FinalResponse,
   type HttpRequest,
   type KubeClient,
-} from "@triarch/client";
-import { readTls, type Topology } from "@triarch/host-files";
+} from "@triarch/client/internal";
+import { readTls, type Topology } from "@triarch/host-files/internal";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
-import { perPlatform, systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { perPlatform, type Platform, type WithPlatform } from "@triarch/platform";
 
 export interface ServerClientOptions {
   /** An index into `urls.api`, which wraps around. Default: 0, this machine's own server. */
@@ -51,11 +51,7 @@ export function serverClient(
 }
 
 /** Whether a master passes its readiness check. */
-export function isApiReady(
-  topology: Topology,
-  master: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<boolean> {
+export function isApiReady(topology: Topology, master: string, { platform }: WithPlatform): Promise<boolean> {
   const server = topology.masters.findIndex(({ name }) => name === master);
   const client = serverClient(platform, topology, { server, timeoutMs: 2_000 });
   return client.raw({ method: "GET", path: "/readyz" }).then(
@@ -75,7 +71,7 @@ async function send(
   if (request.streaming === true) throw new OperationError("unsupported", "a supervisor's client cannot watch");
   const url = urls.api[server % urls.api.length];
   if (url === undefined) throw new TransportError("this host knows no such API server", true);
-  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity, undefined, { platform });
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity, { platform });
   const timeout = platform.timers.timeout(timeoutMs);
   const signal = AbortSignal.any(request.signal === undefined ? [timeout] : [timeout, request.signal]);
   const headers = {

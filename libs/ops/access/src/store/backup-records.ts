@@ -1,6 +1,6 @@
-import { backupKeyPrefix, backupRecordsOf, type BackupRecords } from "@triarch/archive";
+import { backupKeyPrefix, backupRecordsOf, type BackupRecords } from "@triarch/archive/internal";
 import { prefixEnd, utf8 } from "@triarch/base";
-import type { EtcdClient } from "@triarch/etcd-grpc";
+import type { EtcdClient } from "@triarch/etcd-grpc/internal";
 
 /** The backup policy and the state of the backups, as the store has them. */
 export async function readBackupRecords(client: Pick<EtcdClient, "range">): Promise<BackupRecords> {

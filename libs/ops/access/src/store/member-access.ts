@@ -1,8 +1,14 @@
 // Reads and changes the store's membership through the etcd ports.
 import { retry, type RetryPolicy } from "@triarch/base";
-import { connectEtcd, GrpcError, grpcCodes, type EtcdClient, type EtcdClientOptions } from "@triarch/etcd-grpc";
+import {
+  connectEtcd,
+  GrpcError,
+  grpcCodes,
+  type EtcdClient,
+  type EtcdClientOptions,
+} from "@triarch/etcd-grpc/internal";
 import { hasFailed, messageOf, OperationError, type FailureCode } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { openCluster, type ClusterConnection, type ClusterTarget } from "../admin/admin-access.ts";
 
 export interface AccessOptions extends ClusterTarget {
@@ -44,17 +50,13 @@ export class MemberAccess {
   readonly #endpoints: readonly string[];
   readonly #tls: EtcdClientOptions["tls"];
 
-  constructor(
-    endpoints: readonly string[],
-    tls: EtcdClientOptions["tls"],
-    { platform = systemPlatform }: OnPlatform = {},
-  ) {
+  constructor(endpoints: readonly string[], tls: EtcdClientOptions["tls"], { platform }: WithPlatform) {
     this.#platform = platform;
     this.#endpoints = endpoints;
     this.#tls = tls;
   }
 
-  static of({ platform, servers, etcdTls }: ClusterConnection): MemberAccess {
+  static of(this: void, { platform, servers, etcdTls }: ClusterConnection): MemberAccess {
     return new MemberAccess(
       servers.map((server) => server.etcdUrl),
       etcdTls,
@@ -63,7 +65,7 @@ export class MemberAccess {
   }
 
   /** @throws OperationError when no cluster or certificate is there */
-  static async open(options: AccessOptions, { platform = systemPlatform }: OnPlatform = {}): Promise<MemberAccess> {
+  static async open(this: void, options: AccessOptions, { platform }: WithPlatform): Promise<MemberAccess> {
     if (options.endpoints === undefined) return MemberAccess.of(await openCluster(options, { platform }));
     const { cacert, cert, key } = options;
     const urls = options.endpoints.split(",").map((text) => text.trim());

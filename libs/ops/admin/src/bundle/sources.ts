@@ -3,10 +3,10 @@
 import { arch, release } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
-import { unitEnvironmentFile } from "@triarch/host";
-import { hostPaths, inspectDataDirectory, secretsKeysName, topologyOf } from "@triarch/host-files";
+import { unitEnvironmentFile } from "@triarch/host/internal";
+import { hostPaths, inspectDataDirectory, secretsKeysName, topologyOf } from "@triarch/host-files/internal";
 import { settingList } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import { diagnoseHost } from "../doctor/diagnose.ts";
 import { statusReader } from "../status/collect.ts";
@@ -109,6 +109,6 @@ async function readEnd(platform: Platform, path: string): Promise<string> {
 
 async function outputOf(platform: Platform, line: string): Promise<string> {
   const [program = "", ...args] = line.split(" ");
-  const { stdout, stderr } = await tryCommand(program, args, { timeoutMs: 20_000 }, { platform });
+  const { stdout, stderr } = await tryCommand(program, args, { timeoutMs: 20_000, platform });
   return `$ ${line}\n${stdout}${stderr}`;
 }

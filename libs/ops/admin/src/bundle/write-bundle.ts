@@ -2,7 +2,7 @@
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { redact } from "./redact.ts";
 import { knownSecrets, sourcesOf } from "./sources.ts";
 
@@ -26,7 +26,7 @@ const topFolder = "triarch-support";
 /** @throws OperationError if the file exists or cannot be created */
 export async function writeSupportBundle(
   { dataDir, file, environmentFile, signal }: BundleOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<Bundle> {
   await platform.files.writeFile(file, "", { flag: "wx", mode: 0o600 }).catch((cause: unknown) => {
     const code = isCode(cause, "EEXIST") ? "alreadyExists" : "unwritable";

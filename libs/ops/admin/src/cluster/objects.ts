@@ -1,5 +1,5 @@
 // The Cluster and Host objects. A cluster of 0.2.0 has neither.
-import { ApiError, TransportError, type KubeClient, type KubeObject } from "@triarch/client";
+import { ApiError, TransportError, type KubeClient, type KubeObject } from "@triarch/client/internal";
 import type { RolloutStatus } from "@triarch/host-plan";
 import { clusterName, objectRefs, type ClusterObject, type HostStatus } from "@triarch/objects";
 

@@ -1,10 +1,10 @@
 // What the hosts report directly, which needs no quorum.
-import type { ClusterConnection } from "@triarch/access";
-import { callPeer, type PeersResponse } from "@triarch/host";
-import type { ClusterPaths } from "@triarch/host-files";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { callPeer, type PeersResponse } from "@triarch/host/internal";
+import type { ClusterPaths } from "@triarch/host-files/internal";
 import type { HostReport } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure, SupervisorClient } from "@triarch/supervisor";
+import { HttpFailure, SupervisorClient } from "@triarch/supervisor/internal";
 
 export interface DirectReports {
   readonly reports: readonly HostReport[];
@@ -25,9 +25,7 @@ export async function readServerReports({
       if (directory?.kind === "server" && name === directory.spec.name)
         return readMachineReports(platform, directory.paths, [name]);
       try {
-        const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}, undefined, {
-          platform,
-        });
+        const { report } = await callPeer<PeersResponse>(apiUrl, await adminTls(), "peers", {}, { platform });
         return { reports: report === undefined ? [] : [report], outdated: [] };
       } catch (error) {
         return withoutReport(error, [name]);

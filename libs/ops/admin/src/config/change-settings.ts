@@ -1,5 +1,5 @@
 // `triarch config`: reads the shared settings, changes them, and follows the servers' rollout.
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import {
   differingSettings,
   turnMsMax,

@@ -1,7 +1,13 @@
 // Turns an operator's input into valid shared settings.
-import type { ClusterConnection } from "@triarch/access";
-import { requireSafeKeyChange } from "@triarch/host";
-import { digestOf, isDigest, parseSettings, sharedFileBytesMax, validateSharedSettings } from "@triarch/host-files";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { requireSafeKeyChange } from "@triarch/host/internal";
+import {
+  digestOf,
+  isDigest,
+  parseSettings,
+  sharedFileBytesMax,
+  validateSharedSettings,
+} from "@triarch/host-files/internal";
 import {
   isFileSetting,
   isList,

@@ -1,6 +1,6 @@
 // Reads and writes the Cluster object while servers restart.
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, messageOf, OperationError } from "@triarch/operation";

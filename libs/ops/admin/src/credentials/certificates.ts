@@ -1,29 +1,26 @@
 // This machine's certificates, and kubeconfigs for users.
-import { InstalledHost, parseServerUrl } from "@triarch/host";
+import { InstalledHost, parseServerUrl } from "@triarch/host/internal";
 import {
   ensureCredentials,
   kubeconfigText,
   requireDataDirectory,
   requireKeyPair,
   topologyOf,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { usageError } from "@triarch/operation";
-import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki/internal";
+import type { WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 
 /** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */
-export async function rotateCertificates(
-  dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function rotateCertificates(dataDir: string, { platform }: WithPlatform): Promise<void> {
   const directory = await requireDataDirectory(dataDir, ["local", "server", "agent"], { platform });
   const supervisor = new SupervisorClient(directory.paths, { platform });
   if ((await supervisor.status()) !== undefined) await supervisor.refresh({ rotate: true });
   else if (directory.kind === "local")
-    await ensureCredentials(topologyOf(directory), platform.clock.nowMs(), { force: true }, { platform });
+    await ensureCredentials(topologyOf(directory), platform.clock.nowMs(), { force: true, platform });
   else
-    await new InstalledHost(directory.paths, directory.spec, undefined, { platform }).renewCertificates({
+    await new InstalledHost(directory.paths, directory.spec, { platform }).renewCertificates({
       rotate: true,
     });
 }
@@ -37,10 +34,7 @@ export interface KubeconfigOptions {
 }
 
 /** A kubeconfig with a new client certificate; without --user, an administrator's. */
-export async function issueKubeconfig(
-  options: KubeconfigOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string> {
+export async function issueKubeconfig(options: KubeconfigOptions, { platform }: WithPlatform): Promise<string> {
   if (options.user === undefined && options.group !== undefined) throw usageError("--group needs --user");
   const { user = "kubernetes-admin", group: organizations = options.user === undefined ? ["system:masters"] : [] } =
     options;

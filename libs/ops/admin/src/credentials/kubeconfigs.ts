@@ -1,7 +1,7 @@
 // Lists, revokes and renews the kubeconfigs that a cluster has handed out. None of it needs a quorum.
-import type { ClusterConnection } from "@triarch/access";
-import { loadKubeconfig } from "@triarch/client";
-import { callPeer, type Renewal } from "@triarch/host";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { loadKubeconfig } from "@triarch/client/internal";
+import { callPeer, type Renewal } from "@triarch/host/internal";
 import { hasFailed, messageOf, OperationError, usageError } from "@triarch/operation";
 import {
   addToLedger,
@@ -16,9 +16,9 @@ import {
   splitCertificates,
   writePrivateFile,
   type LedgerEntry,
-} from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+} from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { type RevocationReach } from "./revocation-reach.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
@@ -75,7 +75,7 @@ export async function revokeKubeconfigs(cluster: ClusterConnection, which: strin
 }
 
 /** Replaces the certificate, the key and the CAs in a kubeconfig. It needs only the kubeconfig, and keeps its expiry. */
-export async function renewKubeconfig(file: string, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function renewKubeconfig(file: string, { platform }: WithPlatform): Promise<void> {
   const { servers, tls } = await readClientTls(platform, file);
   const base64 = (pem: string): string => Buffer.from(pem).toString("base64");
   const fields = ["caPem", "certificatePem", "keyPem"] as const;
@@ -86,12 +86,15 @@ export async function renewKubeconfig(file: string, { platform = systemPlatform 
   const failures: string[] = [];
   for (const apiUrl of servers) {
     try {
-      const renewed = { ...(await callPeer<Renewal>(apiUrl, tls, "renew", { csrPem }, 10_000, { platform })), keyPem };
+      const renewed = {
+        ...(await callPeer<Renewal>(apiUrl, tls, "renew", { csrPem }, { timeoutMs: 10_000, platform })),
+        keyPem,
+      };
       const content = fields.reduce(
         (text, field) => text.replaceAll(base64(tls[field]), base64(renewed[field])),
         original,
       );
-      return await writePrivateFile(await platform.files.realpath(file), content, undefined, { platform });
+      return await writePrivateFile(await platform.files.realpath(file), content, { platform });
     } catch (error) {
       if (!hasFailed(error, "unavailable")) throw error;
       failures.push(error.message);
@@ -112,7 +115,13 @@ async function exchange(cluster: ClusterConnection, entries: readonly LedgerEntr
   );
   const results = await Promise.allSettled(
     others.map(({ apiUrl }) =>
-      callPeer<{ ledger: readonly LedgerEntry[] }>(apiUrl, tls, "certificates", { entries }, 5_000, { platform }),
+      callPeer<{ ledger: readonly LedgerEntry[] }>(
+        apiUrl,
+        tls,
+        "certificates",
+        { entries },
+        { timeoutMs: 5_000, platform },
+      ),
     ),
   );
   const ledgers = results.flatMap((result) => (result.status === "fulfilled" ? [result.value.ledger] : []));

@@ -1,14 +1,14 @@
 // Exports the recovery key. The file is on disk before any server forgets the private half, and repeating an
 // interrupted export with the same file finishes it.
 import { dirname, join } from "node:path";
-import type { ClusterConnection } from "@triarch/access";
-import type { DestinationRecord } from "@triarch/archive";
-import { generateAgeKey, readIdentities, recipientsOf, syncPath } from "@triarch/backup";
-import { callPeer } from "@triarch/host";
+import type { ClusterConnection } from "@triarch/access/internal";
+import type { DestinationRecord } from "@triarch/archive/internal";
+import { generateAgeKey, readIdentities, recipientsOf, syncPath } from "@triarch/backup/internal";
+import { callPeer } from "@triarch/host/internal";
 import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { deploymentOf } from "../deployment/deployment.ts";
 import { readRecords } from "../snapshots/records.ts";
 import { scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
@@ -177,8 +177,7 @@ async function exchange({ platform, servers, adminTls }: ClusterConnection, offe
         tls,
         "recovery-key",
         { key: offered },
-        requestTimeoutMs,
-        { platform },
+        { timeoutMs: requestTimeoutMs, platform },
       );
       merged = withRecoveryKey(merged, key);
     } catch (error) {

@@ -1,7 +1,7 @@
 // What follows from the replacement of a recovery key, apart from the servers' own backups.
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
-import { withoutReplacedKeys, type RecoveryRecipient } from "@triarch/backup";
-import { readKeyring } from "@triarch/host-files";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { withoutReplacedKeys, type RecoveryRecipient } from "@triarch/backup/internal";
+import { readKeyring } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { messageOf, type Progress } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

@@ -1,12 +1,12 @@
 // Waits until every host has confirmed a revocation, and finds out which of the others are off.
 import { once } from "node:events";
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import { hostAddresses, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { callPeer, type LedgerResponse } from "@triarch/host";
+import { resourceRefs } from "@triarch/client/internal";
+import { callPeer, type LedgerResponse } from "@triarch/host/internal";
 import { addressOf, hostPort, typedSettings } from "@triarch/host-plan";
 import { isCode } from "@triarch/operation";
-import { revokedSerials } from "@triarch/pki";
+import { revokedSerials } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 
@@ -67,9 +67,13 @@ async function receiptsAt(
 ) {
   if (apiUrl === undefined) return [];
   try {
-    const response = await callPeer<LedgerResponse>(apiUrl, await adminTls(), "certificates", {}, timeoutMs, {
-      platform,
-    });
+    const response = await callPeer<LedgerResponse>(
+      apiUrl,
+      await adminTls(),
+      "certificates",
+      {},
+      { timeoutMs, platform },
+    );
     const { ledger, isInstalled = true, agents = [] } = response;
     const revoked = new Set(revokedSerials(ledger));
     return serials.every((serial) => revoked.has(serial)) ? [{ name, hasRevocations: isInstalled }, ...agents] : [];

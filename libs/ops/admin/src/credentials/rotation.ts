@@ -1,6 +1,6 @@
 // Requests a rotation of shared keys, and follows it. The servers carry it out, with or without this caller.
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
-import { ApiError, TransportError, type KubeClient } from "@triarch/client";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { ApiError, TransportError, type KubeClient } from "@triarch/client/internal";
 import {
   rotatedKeys,
   rotationOperation,
@@ -10,8 +10,8 @@ import {
 } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
-import { mayCrossSign } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { mayCrossSign } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { readClusterObject } from "../cluster/objects.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
 import { followedRotation, progressOf, requestOf, unfinishedRotation } from "./rotation-turn.ts";
@@ -58,7 +58,7 @@ export async function rotateKeys(
   target: ClusterTarget,
   wanted: Omit<RotationRequest, "id">,
   options: RotationOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<RotationProgress | undefined> {
   const keys = rotatedKeys.filter((key) => wanted.keys.includes(key));
   const renewed = keys.includes("ca") ? target.kubeconfig : undefined;

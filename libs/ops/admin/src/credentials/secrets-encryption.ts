@@ -1,7 +1,7 @@
 // The state of the encryption of Secrets at rest.
-import { MemberAccess, type ClusterConnection } from "@triarch/access";
+import { MemberAccess, type ClusterConnection } from "@triarch/access/internal";
 import { countSecretsByKey } from "@triarch/cluster-controllers";
-import { secretsKeysText } from "@triarch/host-files";
+import { secretsKeysText } from "@triarch/host-files/internal";
 import { typedSettings, type RotationProgress } from "@triarch/host-plan";
 import { readRotation } from "./rotation.ts";
 import { deploymentOf } from "../deployment/deployment.ts";

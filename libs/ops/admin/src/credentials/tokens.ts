@@ -1,13 +1,24 @@
 // Join tokens, stored as Kubernetes bootstrap token Secrets.
-import { connectWith } from "@triarch/access";
+import { connectWith } from "@triarch/access/internal";
 import type { Secret } from "@triarch/apimachinery";
-import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import {
+  bootstrapSecretName,
+  bootstrapSecretType,
+  bootstrapTokenSecret,
+  generateBootstrapToken,
+} from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/enrollment";
-import { ownEndpoint, readTls, requireDataDirectory, usableVirtualIpUrl, type DirectoryOf } from "@triarch/host-files";
+import {
+  ownEndpoint,
+  readTls,
+  requireDataDirectory,
+  usableVirtualIpUrl,
+  type DirectoryOf,
+} from "@triarch/host-files/internal";
 import type { HostRole } from "@triarch/host-plan";
-import { publicKeyPin } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { publicKeyPin } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 const namespace = "kube-system";
 
@@ -27,7 +38,7 @@ export interface CreatedToken {
 export function createJoinToken(
   dataDir: string,
   { role, ttl, description }: TokenRequest,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<CreatedToken> {
   return onServer(platform, dataDir, async (client, { paths, spec }) => {
     const bootstrap = generateBootstrapToken({ platform });
@@ -38,7 +49,7 @@ export function createJoinToken(
     );
     const token = formatJoinToken({
       bootstrap,
-      caPin: publicKeyPin((await readTls(paths, "admin", undefined, { platform })).caPem),
+      caPin: publicKeyPin((await readTls(paths, "admin", { platform })).caPem),
     });
     return { token, joinUrl: usableVirtualIpUrl(spec) ?? ownEndpoint(spec).apiUrl, expiresAtMs };
   });
@@ -47,7 +58,7 @@ export function createJoinToken(
 /** Without their secrets. */
 export function listJoinTokens(
   dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly Record<"id" | "role" | "expires" | "description", string>[]> {
   return onServer(platform, dataDir, async (client) => {
     const { items } = await client.list<Secret>(resourceRefs.secrets, {
@@ -71,11 +82,7 @@ export function listJoinTokens(
 }
 
 /** Hosts that joined with it are not affected. @returns its id */
-export function deleteJoinToken(
-  dataDir: string,
-  idOrToken: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string> {
+export function deleteJoinToken(dataDir: string, idOrToken: string, { platform }: WithPlatform): Promise<string> {
   return onServer(platform, dataDir, async (client) => {
     const id = parseJoinToken(idOrToken)?.bootstrap.id ?? idOrToken;
     await client.delete(resourceRefs.secrets, { namespace, name: bootstrapSecretName(id) });
@@ -89,6 +96,6 @@ async function onServer<T>(
   run: (client: KubeClient, server: DirectoryOf<"server">) => Promise<T>,
 ): Promise<T> {
   const server = await requireDataDirectory(dataDir, ["server"], { platform });
-  const client = await connectWith(server.paths.kubeconfig, "triarch-token", 20_000, { platform });
+  const client = await connectWith(server.paths.kubeconfig, "triarch-token", { requestTimeoutMs: 20_000, platform });
   return run(client, server).finally(() => client.close());
 }

@@ -1,6 +1,6 @@
 // What differs between a local cluster, whose hosts share one machine and its files, and an installed one.
-import type { ClusterConnection } from "@triarch/access";
-import type { BackupPolicy } from "@triarch/archive";
+import type { ClusterConnection } from "@triarch/access/internal";
+import type { BackupPolicy } from "@triarch/archive/internal";
 import type { ServerEndpoint, SharedSettings } from "@triarch/host-plan";
 import type { DirectReports } from "../cluster/reports.ts";
 import type { RevocationReach } from "../credentials/revocation-reach.ts";

@@ -1,7 +1,7 @@
 // A cluster of `triarch server` and `triarch agent`, reached through its supervisors' ports.
-import type { ClusterConnection } from "@triarch/access";
-import type { BackupPolicy } from "@triarch/archive";
-import { callPeer, type FilesMessage } from "@triarch/host";
+import type { ClusterConnection } from "@triarch/access/internal";
+import type { BackupPolicy } from "@triarch/archive/internal";
+import { callPeer, type FilesMessage } from "@triarch/host/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { readServerReports } from "../cluster/reports.ts";
@@ -34,9 +34,7 @@ async function fetchSharedFile(
   digest: string,
 ): Promise<Uint8Array | undefined> {
   const tls = await adminTls();
-  const requests = servers.map(({ apiUrl }) =>
-    callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, undefined, { platform }),
-  );
+  const requests = servers.map(({ apiUrl }) => callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, { platform }));
   return Promise.any(requests).then(
     ({ content = "" }) => Buffer.from(content, "base64"),
     () => undefined,
@@ -50,7 +48,7 @@ async function uploadSharedFile(
 ): Promise<void> {
   const [tls, body] = [await adminTls(), { content: Buffer.from(content).toString("base64") }];
   const results = await Promise.allSettled(
-    servers.map(({ apiUrl }) => callPeer(apiUrl, tls, "files", body, uploadTimeoutMs, { platform })),
+    servers.map(({ apiUrl }) => callPeer(apiUrl, tls, "files", body, { timeoutMs: uploadTimeoutMs, platform })),
   );
   const failures = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
   if (failures.length < servers.length) return;

@@ -1,6 +1,6 @@
 // The cluster of `triarch up`: one supervisor runs every host.
-import type { ClusterConnection } from "@triarch/access";
-import { digestOf, localVirtualIpError, SharedFiles, type ClusterPaths } from "@triarch/host-files";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { digestOf, localVirtualIpError, SharedFiles, type ClusterPaths } from "@triarch/host-files/internal";
 import { readMachineReports } from "../cluster/reports.ts";
 import type { Deployment } from "./deployment.ts";
 

@@ -1,5 +1,5 @@
 // What each host tests in `triarch doctor --cluster`, and what the results mean. Pure.
-import { check, type Check, type Probe } from "@triarch/host";
+import { check, type Check, type Probe } from "@triarch/host/internal";
 import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
 
 export interface ProbedNode {

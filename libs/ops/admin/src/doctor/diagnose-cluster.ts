@@ -1,13 +1,13 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
 import { isIP } from "node:net";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import { hostAddresses, type Node, type Pod } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
-import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host/internal";
 import { typedSettings, type ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import {
   clockCheck,
   pairChecks,
@@ -25,7 +25,7 @@ export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions,
 /** Without a quorum, only the servers are tested. */
 export async function diagnoseCluster(
   options: ClusterDiagnosisOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly Check[]> {
   const cluster = await openCluster(options, { platform });
   const network = await checkNetwork(cluster, options);
@@ -150,7 +150,10 @@ async function checkServer(
 ): Promise<Check[]> {
   const probes = serverProbes(name, probed);
   const call = async (body: object): Promise<ProbesResponse> =>
-    callPeer<ProbesResponse>(apiUrl, await cluster.adminTls(), "probes", body, 30_000, { platform: cluster.platform });
+    callPeer<ProbesResponse>(apiUrl, await cluster.adminTls(), "probes", body, {
+      timeoutMs: 30_000,
+      platform: cluster.platform,
+    });
   try {
     const fromMs = cluster.platform.clock.nowMs();
     const clock = clockCheck(name, (await call({ probes: [] })).nowMs, {

@@ -1,6 +1,6 @@
 // Checks a host before it joins, or diagnoses one that has.
 import { join } from "node:path";
-import { openAdminAccess } from "@triarch/access";
+import { openAdminAccess } from "@triarch/access/internal";
 import {
   advisory,
   check,
@@ -16,7 +16,7 @@ import {
   outlineOf,
   withDetectedRuntime,
   type Check,
-} from "@triarch/host";
+} from "@triarch/host/internal";
 import {
   certificateStates,
   isListening,
@@ -26,12 +26,12 @@ import {
   type HostOutline,
   type SupervisedDirectory,
   startCommands,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import type { HostRole, Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { publicKeyPin } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+import { publicKeyPin } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { checkBackups } from "./backup-checks.ts";
 
 /** What a host that has not joined yet is to become. Without a role: a server with a worker. */
@@ -43,7 +43,7 @@ export interface IntendedHost {
 export async function diagnoseHost(
   dataDir: string,
   intended: IntendedHost,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly Check[]> {
   const directory = await requireDataDirectory(dataDir, ["local", "server", "agent", "empty"], { platform });
   return directory.kind === "empty"
@@ -71,11 +71,11 @@ async function checkMachine(
   host: HostOutline,
   { root, isNew }: { readonly root: string; readonly isNew: boolean },
 ): Promise<readonly Check[]> {
-  const disk = host.role === "server" ? [await checkDiskLatency(root, undefined, { platform })] : [];
+  const disk = host.role === "server" ? [await checkDiskLatency(root, { platform })] : [];
   return [
     ...(await checkSystem(host, root, { platform })),
     ...disk,
-    ...(await checkSurroundings(host, undefined, { platform, isNew })),
+    ...(await checkSurroundings(host, { platform, isNew })),
   ];
 }
 
@@ -137,12 +137,9 @@ async function checkServers(
   return Promise.all(
     others.map(async ({ name, apiUrl, etcdUrl, peerUrl }) => {
       try {
-        await discoverCa(
-          apiUrl,
-          publicKeyPin(await platform.files.readFile(join(paths.pki, "ca.crt"), "utf8")),
-          undefined,
-          { platform },
-        );
+        await discoverCa(apiUrl, publicKeyPin(await platform.files.readFile(join(paths.pki, "ca.crt"), "utf8")), {
+          platform,
+        });
       } catch (error) {
         return check(
           `server ${name}`,

@@ -1,5 +1,5 @@
 // Copies from a cluster what a forecast needs. It writes nothing.
-import { ifExists, type ClusterConnection } from "@triarch/access";
+import { ifExists, type ClusterConnection } from "@triarch/access/internal";
 import {
   guardNamespace,
   rosterName,
@@ -13,7 +13,13 @@ import {
   type StatefulSet,
   type ValidatingWebhookConfiguration,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient, type KubeObject, type ListOptions, type ResourceRef } from "@triarch/client";
+import {
+  resourceRefs,
+  type KubeClient,
+  type KubeObject,
+  type ListOptions,
+  type ResourceRef,
+} from "@triarch/client/internal";
 import { guardLabel, guardRecordOf, rosterOf } from "@triarch/failover";
 import {
   configMapsOf,
@@ -24,7 +30,7 @@ import {
   type Owner,
   type Server,
 } from "@triarch/forecast";
-import { nodeFailoverMs } from "@triarch/host-files";
+import { nodeFailoverMs } from "@triarch/host-files/internal";
 import { settingList, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { readClusterObject, readHosts } from "../cluster/objects.ts";

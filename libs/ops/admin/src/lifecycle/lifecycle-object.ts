@@ -1,7 +1,7 @@
 // Writes the requests of upgrades and maintenance to the Cluster object, and reads their progress while servers restart.
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterConnection } from "@triarch/access";
-import type { BalancedKubeClient, KubeClient } from "@triarch/client";
+import type { ClusterConnection } from "@triarch/access/internal";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client/internal";
 import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
 import { objectRefs, type ClusterObject } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";

@@ -1,7 +1,7 @@
 // The hosts as `reviewUpgrade` needs them, from their Host objects and Nodes.
 import type { Node, Secret } from "@triarch/apimachinery";
-import { decodeHostRecord, hostRecordName } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { decodeHostRecord, hostRecordName } from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { HostFacts } from "@triarch/host-plan";
 import { ignoreNotFound, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import type { LifecycleState } from "./lifecycle-object.ts";

@@ -1,6 +1,6 @@
 // `triarch upgrade`: reviews the hosts, saves a snapshot, requests the upgrade and follows it. The leader carries it out.
 import { join } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import {
   hostsInMaintenance,
   parseUpgradeRequest,
@@ -10,7 +10,7 @@ import {
   type UpgradeReview,
 } from "@triarch/host-plan";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 import { saveSnapshot } from "../snapshots/save.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
@@ -52,8 +52,7 @@ const timeoutMsMin = 10_000;
 export async function upgradeCluster(
   options: UpgradeOptions,
   progress: Progress,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<UpgradeOutcome> {
   if (options.timeoutMs < timeoutMsMin) throw usageError(`--timeout must be at least ${timeoutMsMin / 1_000}s`);
   const cluster = await openInstalledCluster(platform, options);
@@ -94,7 +93,7 @@ export async function upgradeCluster(
     return { state: "UpToDate", version, hosts, skipped };
   }
   const snapshot = await snapshotPath(cluster, options, version);
-  if (snapshot !== undefined) await saveSnapshot(snapshot, options, progress, signal, { platform });
+  if (snapshot !== undefined) await saveSnapshot(snapshot, options, progress, { signal, platform });
   const request = { id: platform.random.uuid(), version, hosts, timeoutMs: options.timeoutMs, force: options.force };
   // Another administrator may have started one during the snapshot.
   const concurrent = runningRequest(await object.read());
@@ -105,8 +104,7 @@ export async function upgradeCluster(
 /** No further host restarts. Those that have restarted keep their version. @returns whether one was in progress */
 export async function cancelUpgrade(
   target: ClusterTarget,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<boolean> {
   await using object = await LifecycleObject.open(await openInstalledCluster(platform, target), signal);
   const wasRunning = runningRequest(await object.read()) !== undefined;

@@ -1,14 +1,14 @@
 // Adds a master that the operator starts, from a configuration file of its own.
-import { MemberAccess, openCluster, type AccessOptions } from "@triarch/access";
+import { MemberAccess, openCluster, type AccessOptions } from "@triarch/access/internal";
 import { assertDefined } from "@triarch/base";
 import { usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 /** Adds the learner. @returns its id and the master's configuration */
 export async function addBareMaster(
   { name, peerUrl, clientUrl }: Readonly<Record<"name" | "peerUrl" | "clientUrl", string>>,
   options: AccessOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<{ readonly id: bigint; readonly config: object }> {
   if (!URL.canParse(peerUrl) || !URL.canParse(clientUrl)) throw usageError("--peer-url and --client-url must be URLs");
   const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;

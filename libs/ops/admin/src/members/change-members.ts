@@ -6,11 +6,11 @@ import {
   openCluster,
   type AccessOptions,
   type ClusterView,
-} from "@triarch/access";
-import type { MasterSpec } from "@triarch/host-files";
+} from "@triarch/access/internal";
+import type { MasterSpec } from "@triarch/host-files/internal";
 import { OperationError, usageError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/provision/internal";
 import { removeServer } from "./server-members.ts";
 
 export interface MemberChangeOptions extends AccessOptions {
@@ -25,7 +25,7 @@ export interface MemberChangeOptions extends AccessOptions {
 export async function addMember(
   name: string,
   options: MemberChangeOptions & { readonly promote: boolean },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterView> {
   const cluster = await localCluster(platform, options);
   await addLocalMember(cluster, name, options, { platform });
@@ -35,7 +35,7 @@ export async function addMember(
 export async function promoteMember(
   nameOrId: string,
   options: AccessOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterView> {
   const access = await MemberAccess.open(options, { platform });
   const { id } = findMember(await access.view(), nameOrId);
@@ -46,7 +46,7 @@ export async function promoteMember(
 export async function removeMember(
   nameOrId: string,
   options: MemberChangeOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterView> {
   const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;
   if (cluster?.directory?.kind === "local") {
@@ -78,7 +78,7 @@ async function removeBareMember(platform: Platform, nameOrId: string, options: A
 export async function replaceMaster(
   name: string,
   options: MemberChangeOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterView> {
   const cluster = await localCluster(platform, options);
   const master = findMaster(cluster, name);

@@ -1,12 +1,12 @@
 // Membership changes on a cluster of separate servers. Servers add themselves; only removal is done from another one.
-import { MemberAccess, type ClusterConnection, type ClusterView, type MemberView } from "@triarch/access";
+import { MemberAccess, type ClusterConnection, type ClusterView, type MemberView } from "@triarch/access/internal";
 import type { Secret } from "@triarch/apimachinery";
-import { hostRecordName, revokedRecord } from "@triarch/auth";
+import { hostRecordName, revokedRecord } from "@triarch/auth/internal";
 import { retry, type RetryPolicy, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { recordOf, recordSecret } from "@triarch/enrollment";
 import { OperationError } from "@triarch/operation";
-import { SupervisorClient } from "@triarch/supervisor";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { ignoreNotFound, isTransient } from "../cluster/objects.ts";
 
 /** The removed server may write its own record at the same moment, or receive a request while it stops. */

@@ -1,8 +1,8 @@
 // Cordons and drains a node as kubectl does, with the caller's own permissions.
-import { evictPods, hasStatus } from "@triarch/access";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { evictPods, hasStatus } from "@triarch/access/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { durationText, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import type { MaintenanceOptions } from "../lifecycle/maintenance.ts";
 
 const retryIntervalMs = 1_000;
@@ -16,7 +16,7 @@ export async function drainNode(
   client: KubeClient,
   name: string,
   { timeoutMs, progress, signal }: MaintenanceOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   await cordonNode(client, name, true);
   const deadlineMs = platform.clock.monotonicMs() + timeoutMs;

@@ -1,9 +1,9 @@
 // Learns the current servers with no more than a user's kubeconfig.
 import type { EndpointSlice } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
+import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client/internal";
 import type { ClusterInfo } from "@triarch/enrollment";
-import { callServer } from "@triarch/host";
+import { callServer } from "@triarch/host/internal";
 import { hostPort } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 
@@ -42,7 +42,7 @@ async function fromSupervisors(
 ): Promise<readonly string[]> {
   if (caPem === undefined) throw new Error("the kubeconfig has no CA");
   for (const apiUrl of servers) {
-    const request = callServer<ClusterInfo>({ apiUrl, caPem }, "info", undefined, { signal, timeoutMs }, { platform });
+    const request = callServer<ClusterInfo>({ apiUrl, caPem }, "info", { signal, timeoutMs, platform });
     const members = (await request.catch(() => undefined))?.servers ?? [];
     if (members.length > 0) return members.map((member) => member.apiUrl);
   }

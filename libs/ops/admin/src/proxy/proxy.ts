@@ -1,7 +1,7 @@
 // The balancer on a user's own machine. It passes TLS through, so it adds no credentials to a connection.
-import { loadKubeconfig, startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
+import { loadKubeconfig, startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client/internal";
 import { isCode, messageOf, OperationError, usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { backendsOf, fetchMembers } from "./membership.ts";
 
 /** Every server's certificate is valid for it. */
@@ -27,7 +27,7 @@ export interface RunningProxy {
 /** @throws OperationError "unreadable", "usage", "portInUse" */
 export async function startProxy(
   { kubeconfig, port, onEvent }: ProxyOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<RunningProxy> {
   const url = `https://${host}:${port}`;
   await requireUsable(platform, kubeconfig, url);

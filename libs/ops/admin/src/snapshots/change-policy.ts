@@ -1,6 +1,6 @@
 // Changes the backup policy by editing `spec.backup` of the Cluster object, and waits until every server has checked it.
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import {
   backupKeys,
   encodeRecord,
@@ -8,13 +8,13 @@ import {
   specOfPolicy,
   type BackupRecords,
   type Proposal,
-} from "@triarch/archive";
-import { cipherOf } from "@triarch/backup";
+} from "@triarch/archive/internal";
+import { cipherOf } from "@triarch/backup/internal";
 import { utf8 } from "@triarch/base";
-import { ApiError, type KubeClient } from "@triarch/client";
+import { ApiError, type KubeClient } from "@triarch/client/internal";
 import { backupRequestOf, objectRefs, withBackupRequest, withMirroredBackup } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";
-import { newestMember, withMember } from "@triarch/recovery";
+import { newestMember, withMember } from "@triarch/recovery/internal";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
 import { readRecords } from "./records.ts";
 

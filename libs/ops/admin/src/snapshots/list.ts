@@ -1,6 +1,6 @@
 // Lists the scheduled snapshots and the restorable windows: in a folder of this machine, on every server, or in a bucket.
 import { join, resolve } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import {
   bucketArchive,
   Catalog,
@@ -13,13 +13,13 @@ import {
   type Point,
   type RestorableWindow,
   type Snapshot,
-} from "@triarch/archive";
-import { isS3Url } from "@triarch/backup";
-import { callPeer, type SnapshotsResponse } from "@triarch/host";
+} from "@triarch/archive/internal";
+import { isS3Url } from "@triarch/backup/internal";
+import { callPeer, type SnapshotsResponse } from "@triarch/host/internal";
 import { messageOf, usageError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { s3Location, type S3Options } from "@triarch/recovery";
-import { HttpFailure } from "@triarch/supervisor";
+import type { WithPlatform } from "@triarch/platform";
+import { s3Location, type S3Options } from "@triarch/recovery/internal";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { readRecords } from "./records.ts";
 
 export interface SnapshotListOptions extends S3Options, ClusterTarget {
@@ -48,11 +48,11 @@ type Notes = Pick<Progress, "note">;
 export async function listSnapshots(
   options: SnapshotListOptions,
   progress: Pick<Progress, "note">,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<SnapshotListing> {
   const { dataDir, s3Url = isS3Url(options.directory ?? "") ? options.directory : undefined } = options;
   if (s3Url !== undefined) {
-    using folder = await bucketArchive(s3Location(s3Url, options, undefined, { platform }), undefined, { platform });
+    using folder = await bucketArchive(s3Location(s3Url, options, { platform }), { platform });
     const catalog = new Catalog(await folder.list());
     return { location: s3Url, ...entriesOf(catalog, (name) => folder.locationOf(name), progress) };
   }
@@ -117,7 +117,13 @@ async function serverEntries(
   const everywhere = new Catalog();
   const requests = servers.map(async ({ name: server, apiUrl }): Promise<Entries> => {
     try {
-      const listed = await callPeer<SnapshotsResponse>(apiUrl, tls, "snapshots", { directory }, 10_000, { platform });
+      const listed = await callPeer<SnapshotsResponse>(
+        apiUrl,
+        tls,
+        "snapshots",
+        { directory },
+        { timeoutMs: 10_000, platform },
+      );
       for (const file of listed.files) everywhere.add(file);
       return entriesOf(new Catalog(listed.files), (name) => join(listed.directory, name), progress, { server });
     } catch (error) {

@@ -1,6 +1,6 @@
-import { readBackupRecords, type ClusterConnection } from "@triarch/access";
-import type { BackupRecords } from "@triarch/archive";
-import { newestMember, withMember } from "@triarch/recovery";
+import { readBackupRecords, type ClusterConnection } from "@triarch/access/internal";
+import type { BackupRecords } from "@triarch/archive/internal";
+import { newestMember, withMember } from "@triarch/recovery/internal";
 
 export async function readRecords(cluster: ClusterConnection): Promise<BackupRecords> {
   return withMember(cluster, await newestMember(cluster), readBackupRecords);

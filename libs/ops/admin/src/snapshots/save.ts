@@ -1,7 +1,7 @@
 // Saves a verified snapshot of the running cluster to a file or a bucket.
 import type { mkdtempDisposable } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import {
   bundleArchive,
   chunksOf,
@@ -15,11 +15,11 @@ import {
   syncPath,
   writeChunks,
   type Chunks,
-} from "@triarch/backup";
+} from "@triarch/backup/internal";
 import { snapshotStatus } from "@triarch/bbolt";
-import { checkRestorable } from "@triarch/etcd-server";
+import { checkRestorable } from "@triarch/etcd-server/internal";
 import { bytesText, messageOf, OperationError, usageError, type Progress, type Step } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import {
   collectAttachments,
   downloadSnapshot,
@@ -29,7 +29,7 @@ import {
   snapshotFailure,
   type S3Options,
   type SourceOptions,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { currentRecipients } from "../credentials/replaced-recovery-key.ts";
 
 export interface SnapshotSaveOptions extends S3Options, ClusterTarget {
@@ -44,8 +44,7 @@ export async function saveSnapshot(
   destination: string,
   options: SnapshotSaveOptions,
   progress: Progress,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<{
   readonly revision: number;
   readonly totalKeys: number;
@@ -72,12 +71,12 @@ export async function saveSnapshot(
     bytesText,
   );
   const { revision, totalKeys, hash } = await progress.step("Verifying", () =>
-    verifySnapshotFile(plain, {}, undefined, { platform }),
+    verifySnapshotFile(plain, {}, { platform }),
   );
   if (pack)
     size = await progress.step(
       "Packing",
-      (step) => writeChunks(part, pack(plain), limits(step), { platform }),
+      (step) => writeChunks(part, pack(plain), { ...limits(step), platform }),
       bytesText,
     );
   const replaced = isS3Url(destination)
@@ -98,21 +97,20 @@ export async function exportSnapshot(
   { source, destination }: { readonly source: string; readonly destination: string },
   options: SourceOptions,
   progress: Progress,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): ReturnType<typeof saveSnapshot> {
   if (isS3Url(destination))
     throw usageError("an export is not encrypted, and is written to a file", "name a local path");
   await using nearby = await scratchIn(platform, dirname(destination));
   const part = join(nearby.path, "part");
   const read = async (): Promise<number> => {
-    await using snapshot = await openSnapshot(source, options, { signal }, { platform });
-    return await writeChunks(part, chunksOf(snapshot.file, { platform }), { signal }, { platform });
+    await using snapshot = await openSnapshot(source, options, { signal, platform });
+    return await writeChunks(part, chunksOf(snapshot.file, { platform }), { signal, platform });
   };
   const sizeBytes = await progress.step("Reading the backup", read, bytesText);
   const { skipHashCheck = false } = options;
   const { revision, totalKeys, hash } = await progress.step("Verifying", () =>
-    verifySnapshotFile(part, { skipHashCheck }, undefined, { platform }),
+    verifySnapshotFile(part, { skipHashCheck }, { platform }),
   );
   if (await publish(platform, part, destination)) progress.note(`replaced the existing ${destination}`);
   return { revision, totalKeys, sizeBytes, hash };
@@ -130,7 +128,7 @@ async function packer(
       remedy: "run the command on a server, or omit --bundle",
     });
   }
-  const protection = await protectionOf(keyFile, recipient, { platform });
+  const protection = await protectionOf(keyFile, { given: recipient, platform });
   const content = (file: string): Chunks =>
     compress ? gzipped(chunksOf(file, { platform })) : chunksOf(file, { platform });
   if (cipherOf(protection) === undefined) {
@@ -169,7 +167,7 @@ async function upload(
   step: Step,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  using folder = await openS3Folder(location, signal, { platform });
+  using folder = await openS3Folder(location, { signal, platform });
   const replaced = (await folder.list({ startingWith: name })).some((object) => object.name === name);
   await folder.upload(name, file, (size) => step.detail(bytesText(size)));
   return replaced;
@@ -179,10 +177,9 @@ async function upload(
 export async function verifySnapshotFile(
   file: string,
   options: SourceOptions,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ) {
-  await using snapshot = await openSnapshot(file, options, { signal }, { platform });
+  await using snapshot = await openSnapshot(file, options, { signal, platform });
   try {
     const status = await snapshotStatus(snapshot.source, undefined);
     await checkRestorable(snapshot.reader);

@@ -1,12 +1,12 @@
 // Applies the flags of `triarch snapshot schedule` to a policy. A flag that is omitted keeps its value.
 import { isAbsolute, resolve } from "node:path";
-import type { ClusterTarget } from "@triarch/access";
-import { policyOfSpec, type BackupSpec } from "@triarch/archive";
-import { isTransientKeyFile, protectionOf, type Protection } from "@triarch/backup";
+import type { ClusterTarget } from "@triarch/access/internal";
+import { policyOfSpec, type BackupSpec } from "@triarch/archive/internal";
+import { isTransientKeyFile, protectionOf, type Protection } from "@triarch/backup/internal";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { s3Location, type S3Options } from "@triarch/recovery";
+import { s3Location, type S3Options } from "@triarch/recovery/internal";
 
 export interface ScheduleOptions extends S3Options, ClusterTarget {
   readonly every?: string;
@@ -61,7 +61,7 @@ export async function readScheduleFlags(platform: Platform, options: ScheduleOpt
   policyOfSpec({ every: options.every, keep: options.keep === undefined ? undefined : Number(options.keep) }, "/");
   // A key file that is not on this machine is a hexadecimal key on the servers.
   const isOnServers = kubeconfig !== undefined && keyFile !== undefined && !platform.files.existsSync(keyFile);
-  const protection = isOnServers ? { keyFile } : await protectionOf(keyFile, recipient, { platform });
+  const protection = isOnServers ? { keyFile } : await protectionOf(keyFile, { given: recipient, platform });
   for (const kept of [protection.keyFile, options.drillKeyFile]) {
     if (kept === undefined || !(await isTransientKeyFile(kept, { platform }))) continue;
     throw usageError(
@@ -120,7 +120,7 @@ export function applyFlags(
 
 function bucketOf(platform: Platform, current: BackupSpec, options: ScheduleOptions): BackupSpec["s3"] {
   const url = options.s3 === false ? undefined : (options.s3Url ?? current.s3?.url);
-  if (url !== undefined) return s3Location(url, options, current.s3, { platform });
+  if (url !== undefined) return s3Location(url, options, { kept: current.s3, platform });
   if (options.s3Url === undefined && s3Flags.every((name) => options[name] === undefined)) return undefined;
   throw usageError(options.s3 === false ? "--no-s3 excludes the S3 options" : "the S3 options need --s3-url");
 }

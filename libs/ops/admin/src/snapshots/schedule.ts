@@ -1,9 +1,15 @@
 // `triarch snapshot schedule`
-import { openCluster, type ClusterConnection } from "@triarch/access";
-import { policyOfSpec, specOfPolicy, type BackupPolicy, type BackupRecords, type BackupSpec } from "@triarch/archive";
-import { cipherOf, type Protection } from "@triarch/backup";
+import { openCluster, type ClusterConnection } from "@triarch/access/internal";
+import {
+  policyOfSpec,
+  specOfPolicy,
+  type BackupPolicy,
+  type BackupRecords,
+  type BackupSpec,
+} from "@triarch/archive/internal";
+import { cipherOf, type Protection } from "@triarch/backup/internal";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { Abortable, WithPlatform } from "@triarch/platform";
 import { currentRecipients } from "../credentials/replaced-recovery-key.ts";
 import { policyInEffect, scheduleReportOf, type ScheduleReport } from "../status/snapshots.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
@@ -15,8 +21,7 @@ import { applyFlags, givenFlags, readScheduleFlags, type ScheduleOptions } from 
 export async function scheduleSnapshots(
   options: ScheduleOptions,
   progress: Progress,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<ScheduleReport> {
   const protection = await asUsage(() => readScheduleFlags(platform, options));
   const cluster = await openCluster(options, { platform });

@@ -8,7 +8,7 @@ import {
   type Secret,
 } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { failoverCondition, guardRecordOf, type GuardRecord } from "@triarch/failover";
 import {
   lifecycleProgress,
@@ -17,7 +17,7 @@ import {
   type RotationProgress,
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import { droppedRotation } from "../credentials/rotation-turn.ts";
 import type { StatusProblem } from "./facts.ts";
@@ -117,7 +117,7 @@ export async function readOwnNode(platform: Platform, client: KubeClient, name: 
 /** The holders of the components' Leases, and every node. */
 export async function componentsAndNodes(
   client: KubeClient,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<Pick<ApiStatus, "components" | "nodes">> {
   const { components, nodes } = await readLeasesAndNodes(platform, client);
   return { components, nodes };

@@ -1,5 +1,5 @@
 // What `status` says when a destination holds other histories of this cluster. Pure.
-import type { BackupRecords, DestinationRecord } from "@triarch/archive";
+import type { BackupRecords, DestinationRecord } from "@triarch/archive/internal";
 import type { BackupRisk } from "./backup-risks.ts";
 import type { StatusProblem } from "./facts.ts";
 

@@ -1,6 +1,6 @@
 // Which keys open the backups that are written from now on. Pure.
-import type { LeaderRecord, SnapshotSchedule } from "@triarch/archive";
-import { cipherOf, withoutReplacedKeys } from "@triarch/backup";
+import type { LeaderRecord, SnapshotSchedule } from "@triarch/archive/internal";
+import { cipherOf, withoutReplacedKeys } from "@triarch/backup/internal";
 
 type RecoveryKeyState = NonNullable<LeaderRecord["recoveryKey"]>;
 

@@ -1,6 +1,6 @@
 // What the loss of all servers would cost, although nothing is failing. Pure.
-import type { BackupRecords, SnapshotSchedule } from "@triarch/archive";
-import { cipherOf } from "@triarch/backup";
+import type { BackupRecords, SnapshotSchedule } from "@triarch/archive/internal";
+import { cipherOf } from "@triarch/backup/internal";
 import type { Deployment } from "../deployment/deployment.ts";
 import { replacedKeyRisks } from "./backup-recipients.ts";
 

@@ -7,9 +7,9 @@ import {
   readingFrom,
   type ClusterConnection,
   type ClusterTarget,
-} from "@triarch/access";
-import type { BalancedKubeClient, KubeClient } from "@triarch/client";
-import { connectEtcd } from "@triarch/etcd-grpc";
+} from "@triarch/access/internal";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client/internal";
+import { connectEtcd } from "@triarch/etcd-grpc/internal";
 import {
   certificateStates,
   kubeconfigOf,
@@ -18,10 +18,10 @@ import {
   type DirectoryOf,
   type SupervisedDirectory,
   startCommands,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor/internal";
 import type { NamedHostStatus } from "../cluster/objects.ts";
 import { readMachineReports } from "../cluster/reports.ts";
 import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
@@ -64,10 +64,7 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
 const reconnectAfterMs = 60_000;
 
 /** @returns a function that reads the current status. An agent's has only its processes and its own node. */
-export function statusReader(
-  target: ClusterTarget,
-  { platform = systemPlatform }: OnPlatform = {},
-): () => Promise<ClusterStatus> {
+export function statusReader(target: ClusterTarget, { platform }: WithPlatform): () => Promise<ClusterStatus> {
   let remote: { readonly cluster: ClusterConnection; readonly atMs: number } | undefined;
   return async () => {
     if (target.kubeconfig !== undefined) {
@@ -129,7 +126,8 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
 async function agentStatus(platform: Platform, directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
   const { spec, paths } = directory;
   const failedReads: string[] = [];
-  const client = connectWith(kubeconfigOf(paths, `${spec.name}-kubelet`), "triarch-status", responseTimeoutMs, {
+  const client = connectWith(kubeconfigOf(paths, `${spec.name}-kubelet`), "triarch-status", {
+    requestTimeoutMs: responseTimeoutMs,
     platform,
   });
   const [api, machine, direct] = await Promise.all([

@@ -1,6 +1,6 @@
 // The input and the output of `clusterProblems`.
 import type { HostRole } from "@triarch/host-plan";
-import type { ProcessStatus } from "@triarch/supervisor";
+import type { ProcessStatus } from "@triarch/supervisor/internal";
 import type { DirectReports } from "../cluster/reports.ts";
 import type { ApiStatus } from "./api-status.ts";
 import type { MemberStatus } from "./members.ts";

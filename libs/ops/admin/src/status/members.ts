@@ -1,6 +1,6 @@
 // The members as each describes itself on its etcd port, and what their states mean for the cluster.
-import { connectEtcd } from "@triarch/etcd-grpc";
-import type { ClientTls } from "@triarch/host-files";
+import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import type { ClientTls } from "@triarch/host-files/internal";
 import type { ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

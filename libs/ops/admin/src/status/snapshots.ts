@@ -1,5 +1,5 @@
 // What the store records about backups, and what `triarch status` shows of it.
-import type { ClusterConnection } from "@triarch/access";
+import type { ClusterConnection } from "@triarch/access/internal";
 import {
   clockSkewMsMax,
   continuousTargets,
@@ -11,8 +11,8 @@ import {
   type LastSnapshot,
   type LeaderRecord,
   type SnapshotSchedule,
-} from "@triarch/archive";
-import { cipherOf } from "@triarch/backup";
+} from "@triarch/archive/internal";
+import { cipherOf } from "@triarch/backup/internal";
 import { durationText } from "@triarch/operation";
 import { historyRisks, sharingProblems } from "./backup-histories.ts";
 import { recipientsOfBackups } from "./backup-recipients.ts";

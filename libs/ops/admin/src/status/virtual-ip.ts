@@ -1,6 +1,6 @@
 // Which server holds the virtual IP, as the servers report it themselves.
-import type { ClusterConnection } from "@triarch/access";
-import { probeVirtualIp } from "@triarch/host";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { probeVirtualIp } from "@triarch/host/internal";
 import { typedSettings } from "@triarch/host-plan";
 import type { StatusProblem } from "./facts.ts";
 import { responseTimeoutMs } from "./members.ts";

@@ -7,7 +7,7 @@ import {
   volumeDirectory,
   type PersistentVolume,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import type { StatusProblem } from "./facts.ts";
 
 const volumesListedMax = 50;

@@ -3,7 +3,7 @@
 // The leader always has a session. A follower has one if changes are archived and its directory is not the leader's, so
 // that every server's disk can restore the cluster, and a new leader has the changes that the bucket lacks.
 import { messageOf, type Timer } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { clusterOfSeries } from "../catalog/names.ts";
 import { nextDueMs } from "../policy/due.ts";
 import {
@@ -64,7 +64,7 @@ export class BackupController {
   #keys: { readonly schedule: SnapshotSchedule; readonly atMs: number; readonly version: string } | undefined;
   #isClosed = false;
 
-  constructor(options: BackupOptions, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(options: BackupOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#options = options;
     this.records = new RecordWriter(options);

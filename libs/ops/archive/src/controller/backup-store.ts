@@ -1,8 +1,8 @@
 // What backups need from the member of the store that they run beside.
-import type { Chunks } from "@triarch/backup";
+import type { Chunks } from "@triarch/backup/internal";
 import type { Clock, Timers } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { SnapshotSchedule } from "../policy/schedule.ts";
 
 export interface BackupStore {

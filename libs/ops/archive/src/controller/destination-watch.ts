@@ -3,7 +3,7 @@
 // Files of this series that the store has not produced end the history. Other histories are left alone: a leader answers
 // each sign of life from one with a notice, so that two running clusters find each other even if both are idle.
 import { isDeepStrictEqual } from "node:util";
-import { BackupError } from "@triarch/backup";
+import { BackupError } from "@triarch/backup/internal";
 import { Catalog, stateOf, tipSegment, type Segment, type Snapshot, type StoredFile } from "../catalog/catalog.ts";
 import { competitorsOf, follows, historiesOf, linkTo, type History } from "../catalog/histories.ts";
 import { linkName, noticeName, type Activity } from "../catalog/history-names.ts";

@@ -2,7 +2,7 @@
 // From then on it does not create the directory again, and uses it only while that disk or share is mounted.
 // A server that has joined or been restored since then expects it where the leader had it.
 import { dirname } from "node:path";
-import { BackupError } from "@triarch/backup";
+import { BackupError } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import { backupKeys, type MountRecord } from "../policy/records.ts";
 import { ignoreMissing } from "../storage/archive-folder.ts";

@@ -1,6 +1,6 @@
 // A proposed policy takes effect only after every voter has tried it, with its own files, environment and network.
 // Each member stores the result of its check, and the leader decides.
-import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup";
+import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup/internal";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import {

@@ -1,6 +1,6 @@
 // Follows this member's changes and writes them to its directory as segments. It never delays a write: when the
 // directory is slow, changes wait in a bounded buffer, then in the store's history, and after a compaction they are a gap.
-import { BackupError, cipherOf } from "@triarch/backup";
+import { BackupError, cipherOf } from "@triarch/backup/internal";
 import { equalBytes, messageOf, type Timer, utf8 } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
 import { containedSegments, totalBytes } from "../catalog/catalog.ts";

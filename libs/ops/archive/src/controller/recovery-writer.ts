@@ -1,7 +1,7 @@
 // Keeps a current recovery file beside the series. It is encrypted for the recovery key and for the policy's own keys,
 // so that whichever opens the snapshots also yields the newest keys and revocations.
 import { isDeepStrictEqual } from "node:util";
-import { withoutReplacedKeys, type Cipher, type Protection } from "@triarch/backup";
+import { withoutReplacedKeys, type Cipher, type Protection } from "@triarch/backup/internal";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";

@@ -1,7 +1,13 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { cipherOf, protectionId, readBundle, withoutReplacedKeys, type BundleDescription } from "@triarch/backup";
+import {
+  cipherOf,
+  protectionId,
+  readBundle,
+  withoutReplacedKeys,
+  type BundleDescription,
+} from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import type { RetentionScope } from "../catalog/retention.ts";
 import { isRetentionHeld, type HistoryRecord } from "../policy/records.ts";

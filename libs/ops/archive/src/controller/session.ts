@@ -1,7 +1,7 @@
 // One member's backups under one policy: the recorder, the snapshots, the recovery files, and on the leader the
 // uploads. It reports the state of each destination to the store.
 import { basename } from "node:path";
-import { cipherOf } from "@triarch/backup";
+import { cipherOf } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import { totalBytes } from "../catalog/catalog.ts";
 import { backupKeys, lastSnapshotKey, type DestinationRecord, type LastSnapshot } from "../policy/records.ts";

@@ -1,7 +1,7 @@
 // One full snapshot, from the store to a file in the directory. The file gets its name only after its plaintext has been
 // restored into a scratch directory and hashed like the running store, so a server needs no private key.
 import { join } from "node:path";
-import { cipherOf, writeChunks } from "@triarch/backup";
+import { cipherOf, writeChunks } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import { snapshotName } from "../catalog/names.ts";
 import { digestOf } from "../format/change-sum.ts";
@@ -42,7 +42,7 @@ export async function takeSnapshot(
     // Rounded up, so that a restore to a time never starts from a snapshot with later changes.
     const atMs = Math.ceil(clock.nowMs() / 1000) * 1000;
     await requireFreeSpace(platform, scratchDir, spaceFactor * snapshot.sizeBytes);
-    await writeChunks(snapshotFile, snapshot.chunks, { signal }, { platform });
+    await writeChunks(snapshotFile, snapshot.chunks, { signal, platform });
     const { revision, hash } = await snapshot.verify(snapshotFile, join(scratchDir, "restored"), signal);
     await requireFreeSpace(platform, directory.path, snapshot.sizeBytes);
     const bundle = await bundleOf(platform, schedule, installation);

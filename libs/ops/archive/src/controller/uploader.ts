@@ -1,7 +1,7 @@
 // Copies the leader's directory to the bucket. Each kind of work has a lane of its own, so that neither a large snapshot,
 // nor a clean-up, nor a slow listing delays the newest changes and revocations.
 import { join } from "node:path";
-import { BackupError, type S3Location } from "@triarch/backup";
+import { BackupError, type S3Location } from "@triarch/backup/internal";
 import type { Timer } from "@triarch/base";
 import { Catalog, chainAfter, stateOf, tipFile, tipOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";

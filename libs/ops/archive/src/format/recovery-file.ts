@@ -1,6 +1,6 @@
 // The plaintext of a recovery file: what a rebuild needs beside the snapshots, and what a restore must not rewind.
 // It is JSON, so that `age --decrypt` and `jq` can read it. Pure.
-import { BackupError, type Attachments } from "@triarch/backup";
+import { BackupError, type Attachments } from "@triarch/backup/internal";
 import { utf8 } from "@triarch/base";
 import { decodeRecord, type PolicyState } from "../policy/records.ts";
 

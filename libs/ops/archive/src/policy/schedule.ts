@@ -1,5 +1,5 @@
 // The backup policy as the masters follow it. It is one key of the store, so every member knows it.
-import { parseS3Location, type Protection, type S3Location } from "@triarch/backup";
+import { parseS3Location, type Protection, type S3Location } from "@triarch/backup/internal";
 import { parseUntrustedJson, utf8, utf8Text } from "@triarch/base";
 
 export interface Retention {

@@ -1,5 +1,5 @@
 // The policy as `spec.backup` of the Cluster object: the same values, with durations as people write them.
-import type { S3Location } from "@triarch/backup";
+import type { S3Location } from "@triarch/backup/internal";
 import { parseDurationMs } from "@triarch/base";
 import { checkSchedule, intervalMsDefault, keepCountDefault, type BackupPolicy } from "./schedule.ts";
 

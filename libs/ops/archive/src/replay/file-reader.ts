@@ -1,5 +1,5 @@
 // Downloads and decrypts the small files of an archive.
-import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup";
+import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import type { Catalog, RecoveryFile, Segment } from "../catalog/catalog.ts";
 import type { History } from "../catalog/histories.ts";

@@ -1,7 +1,7 @@
 // Reads the changes that follow a snapshot, in order, each once, and up to a target.
 import { assertDefined, toByteString, type ByteString } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { tipOf, type Point, type Segment, type Snapshot } from "../catalog/catalog.ts";
 import { recordKinds, SegmentError, type SegmentContent } from "../format/segment.ts";
 import type { RestoreTarget } from "./choose-base.ts";
@@ -43,7 +43,7 @@ export async function readChanges(
   source: ChangeSource,
   { base, target }: { readonly base: Snapshot; readonly target: RestoreTarget },
   take: (changes: readonly ArchivedChange[]) => Promise<void> | void,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ReachedPoint> {
   const reader = new ArchiveReader(platform, source);
   const progress = new Progress(base, target);

@@ -2,13 +2,13 @@
 // Memory holds only keys; the changed rows wait in a file.
 import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
-import { writeChunks, type WriteLimits } from "@triarch/backup";
+import { writeChunks, type WriteLimits } from "@triarch/backup/internal";
 import { compareBytes, hex, toByteString, utf8, type ByteString } from "@triarch/base";
 import { planSnapshot, type BboltReader, type BucketSource, type Row } from "@triarch/bbolt";
 import { KeyValue, PersistedLease } from "@triarch/etcd-proto";
 import { leaseRowKey } from "@triarch/lease";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { ArchivedChange } from "./read-changes.ts";
 
 interface SpooledRow {
@@ -36,7 +36,7 @@ export class PointWriter implements AsyncDisposable {
     this.#spool = spool;
   }
 
-  static async open(spoolFile: string, { platform = systemPlatform }: OnPlatform = {}): Promise<PointWriter> {
+  static async open(this: void, spoolFile: string, { platform }: WithPlatform): Promise<PointWriter> {
     return new PointWriter(platform, spoolFile, await platform.files.open(spoolFile, "w+", 0o600));
   }
 
@@ -74,7 +74,7 @@ export class PointWriter implements AsyncDisposable {
     const plan = await planSnapshot(
       [...names].map((name) => ({ name, rows: replaced[name] ?? (() => rowsOf(base, name)) })),
     );
-    return writeChunks(output, plan.chunks(createHash("sha256")), limits, { platform: this.#platform });
+    return writeChunks(output, plan.chunks(createHash("sha256")), { ...limits, platform: this.#platform });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,7 @@
 // A directory or a bucket prefix that holds backups.
 import { join } from "node:path";
-import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup/internal";
+import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
 import { changesFolder, parseSnapshotName, recoveryFolder, type SavedSnapshot } from "../catalog/names.ts";
@@ -18,7 +18,7 @@ export interface ArchiveFolder extends Disposable {
 const statsAtOnce = 64;
 const folders = ["", changesFolder, recoveryFolder, historiesFolder];
 
-export function directoryArchive(directory: string, { platform = systemPlatform }: OnPlatform = {}): ArchiveFolder {
+export function directoryArchive(directory: string, { platform }: WithPlatform): ArchiveFolder {
   return {
     locationOf: (name) => join(directory, name),
     list: () => listDirectory(directory, { platform }),
@@ -30,10 +30,9 @@ export function directoryArchive(directory: string, { platform = systemPlatform 
 /** @throws BackupError */
 export async function bucketArchive(
   location: S3Location,
-  signal?: AbortSignal,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, signal }: WithPlatform & Abortable,
 ): Promise<ArchiveFolder> {
-  const folder = await openS3Folder(location, signal, { platform });
+  const folder = await openS3Folder(location, { signal, platform });
   return {
     locationOf: (name) => folder.urlOf(name),
     list: () => listBucket(folder),
@@ -48,10 +47,7 @@ export async function listBucket(folder: S3Folder, names: readonly string[] = fo
 }
 
 /** The files that may be backups. A missing directory is empty. */
-export async function listDirectory(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<StoredFile[]> {
+export async function listDirectory(directory: string, { platform }: WithPlatform): Promise<StoredFile[]> {
   const names: string[] = [];
   for (const folder of folders) {
     const entries = await namesIn(platform, join(directory, folder));
@@ -67,10 +63,7 @@ export async function listDirectory(
 }
 
 /** The snapshots in a directory, newest first. */
-export async function savedSnapshots(
-  directory: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<SavedSnapshot[]> {
+export async function savedSnapshots(directory: string, { platform }: WithPlatform): Promise<SavedSnapshot[]> {
   const saved = (await namesIn(platform, directory))
     .map(parseSnapshotName)
     .filter((snapshot) => snapshot !== undefined);

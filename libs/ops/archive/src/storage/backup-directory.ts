@@ -1,6 +1,6 @@
 // One member's view of the directory that it writes backups to. Several members may share a directory.
 import { dirname, join } from "node:path";
-import { BackupError, syncPath } from "@triarch/backup";
+import { BackupError, syncPath } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import { Catalog, type StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";

@@ -1,6 +1,6 @@
 // Calls `Transfers` on a thread that starts with the first call. Its callers bound the calls in flight.
 import type { Worker } from "node:worker_threads";
-import { BackupError } from "@triarch/backup";
+import { BackupError } from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import type { Transfers } from "./transfers.ts";
 

@@ -14,7 +14,7 @@ import {
   type Protection,
   type S3Folder,
   type S3Location,
-} from "@triarch/backup";
+} from "@triarch/backup/internal";
 import type { Platform } from "@triarch/platform";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { clusterOfSeries, isSameHistory, parseSnapshotName } from "../catalog/names.ts";
@@ -55,7 +55,7 @@ export class Transfers {
           platform: this.#platform,
         })
       : chunksOf(snapshotFile, { platform: this.#platform });
-    const sizeBytes = await writeChunks(output, encrypt(compress ? gzipped(content) : content), undefined, {
+    const sizeBytes = await writeChunks(output, encrypt(compress ? gzipped(content) : content), {
       platform: this.#platform,
     });
     await syncPath(output, { platform: this.#platform });
@@ -115,8 +115,7 @@ export class Transfers {
   /** After a failure the credentials and CAs are read again, so that a corrected file takes effect. */
   async #using<T>(location: S3Location, request: (folder: S3Folder) => Promise<T>): Promise<T> {
     const key = JSON.stringify(location);
-    if (this.#bucket?.key !== key)
-      this.#bucket = { key, folder: openS3Folder(location, undefined, { platform: this.#platform }) };
+    if (this.#bucket?.key !== key) this.#bucket = { key, folder: openS3Folder(location, { platform: this.#platform }) };
     const bucket = this.#bucket;
     try {
       return await request(await bucket.folder);

@@ -1,9 +1,9 @@
 // Carries out `planBackup`, on the server whose member leads. Agents never load this module.
 import { isDeepStrictEqual } from "node:util";
-import { readBackupRecords } from "@triarch/access";
-import { backupKeys, encodeRecord, type BackupRecords } from "@triarch/archive";
+import { readBackupRecords } from "@triarch/access/internal";
+import { backupKeys, encodeRecord, type BackupRecords } from "@triarch/archive/internal";
 import { utf8 } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { KubeClient } from "@triarch/client/internal";
 import { backupRequestOf, isUnseenMirror, withMirroredBackup, objectRefs, type ClusterObject } from "@triarch/objects";
 import type { ControllerPorts } from "../ports.ts";
 import { planBackup } from "./backup-plan.ts";

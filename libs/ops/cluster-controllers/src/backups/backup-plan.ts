@@ -10,7 +10,7 @@ import {
   type BackupRecords,
   type BackupSpec,
   type Proposal,
-} from "@triarch/archive";
+} from "@triarch/archive/internal";
 import type { BackupRequest, BackupStatus } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
 

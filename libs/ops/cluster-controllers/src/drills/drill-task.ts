@@ -2,8 +2,8 @@
 // injects faults has the turn while it runs, so no other operation takes a host down beside it. A window is marked as used
 // before its drill starts, so it runs at most once, also across a change of leader.
 import { isDeepStrictEqual } from "node:util";
-import { listObjects, ifExists, objectKey } from "@triarch/access";
-import type { KubeClient } from "@triarch/client";
+import { listObjects, ifExists, objectKey } from "@triarch/access/internal";
+import type { KubeClient } from "@triarch/client/internal";
 import type { OperationProgress } from "@triarch/host-plan";
 import {
   recordWithoutRun,

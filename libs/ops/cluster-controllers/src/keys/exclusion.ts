@@ -1,9 +1,9 @@
 // What a rotation of the CAs does so that the holder of a removed server's disk does not obtain the new keys.
-import { listObjects, ifExists, objectKey } from "@triarch/access";
+import { listObjects, ifExists, objectKey } from "@triarch/access/internal";
 import type { Secret } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { authorityNames, storeOwner, type Keyring, type RotationRequest } from "@triarch/host-plan";
-import { publicKeyPin } from "@triarch/pki";
+import { publicKeyPin } from "@triarch/pki/internal";
 import type { LeaderPass } from "../leader-task.ts";
 
 const bootstrapTokens = { namespace: "kube-system", fieldSelector: "type=bootstrap.kubernetes.io/token" };

@@ -1,5 +1,5 @@
 // Creates the keys of a rotation.
-import { newSecretsKey, publicHalfOf } from "@triarch/host-files";
+import { newSecretsKey, publicHalfOf } from "@triarch/host-files/internal";
 import {
   authorityNames,
   type Authority,
@@ -7,7 +7,7 @@ import {
   type Keyring,
   type RotationRequest,
 } from "@triarch/host-plan";
-import { createCa, createSigningKey, crossSign, splitCertificates } from "@triarch/pki";
+import { createCa, createSigningKey, crossSign, splitCertificates } from "@triarch/pki/internal";
 import type { ControllerPorts } from "../ports.ts";
 
 type KeyPorts = Pick<ControllerPorts, "keys" | "clock" | "random">;

@@ -1,6 +1,6 @@
 // Gives a cluster of servers its recovery key: after `--cluster-init`, an upgrade, or a restore without one.
-import { generateAgeKey } from "@triarch/backup";
-import { keyringDigest } from "@triarch/host-files";
+import { generateAgeKey } from "@triarch/backup/internal";
+import { keyringDigest } from "@triarch/host-files/internal";
 import type { Keyring, RecoveryKey } from "@triarch/host-plan";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 

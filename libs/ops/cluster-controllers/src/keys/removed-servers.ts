@@ -1,8 +1,8 @@
 // The store's member list is the record of which servers belong. However a member was removed, this task revokes its
 // certificates and its host record, and deletes its Node.
-import { revokedRecord } from "@triarch/auth";
+import { revokedRecord } from "@triarch/auth/internal";
 import { addressOf, storeOwner } from "@triarch/host-plan";
-import type { LedgerEntry } from "@triarch/pki";
+import type { LedgerEntry } from "@triarch/pki/internal";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 
 /** A server that replaces its own member, after a lost store or as a standby, reports again within this time. */

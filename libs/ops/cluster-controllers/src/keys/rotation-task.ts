@@ -1,6 +1,6 @@
 // The leading server's part in a rotation: it observes the hosts, and writes the next keyring when `planRotation` says so.
 // The phase is in the keyring itself, so any server that has the newest one can continue.
-import { keyringDigest } from "@triarch/host-files";
+import { keyringDigest } from "@triarch/host-files/internal";
 import {
   awaitsAgents,
   hostsAwaited,
@@ -15,7 +15,7 @@ import {
   type RotationProgress,
   type RotationRequest,
 } from "@triarch/host-plan";
-import { publicKeyPin, usableKubeconfigs } from "@triarch/pki";
+import { publicKeyPin, usableKubeconfigs } from "@triarch/pki/internal";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 import { deleteExposedTokens, recipientsOf, replacesCas } from "./exclusion.ts";
 import { withNewKeys } from "./new-keys.ts";

@@ -2,9 +2,9 @@
 // blocking a rotation, and shows which key each row really has.
 import { utf8, utf8Text } from "@triarch/base";
 import { encryptionOf, parseEncryptionConfiguration, transformerFor } from "@triarch/encryption";
-import type { EtcdClient } from "@triarch/etcd-grpc";
+import type { EtcdClient } from "@triarch/etcd-grpc/internal";
 import { CompareResult, CompareTarget } from "@triarch/etcd-proto";
-import { secretsKeysText } from "@triarch/host-files";
+import { secretsKeysText } from "@triarch/host-files/internal";
 import type { SecretsKeys } from "@triarch/host-plan";
 
 const prefix = "/registry/secrets/";

@@ -1,8 +1,8 @@
 // The tokens in Secrets never expire, so they are signed again before the key that verifies them is dropped.
-import { eachObject, ifExists, hasStatus } from "@triarch/access";
+import { eachObject, ifExists, hasStatus } from "@triarch/access/internal";
 import type { Secret } from "@triarch/apimachinery";
-import { keyIdOf, signSecretToken, verificationKeys } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { keyIdOf, signSecretToken, verificationKeys } from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 
 const secretsPerPassMax = 50;
 const tokenSecrets = { fieldSelector: "type=kubernetes.io/service-account-token" };

@@ -1,5 +1,5 @@
 // Runs `planHealing` on the leader: finds the voters that are down, changes the members, and cleans up.
-import { revokedRecord } from "@triarch/auth";
+import { revokedRecord } from "@triarch/auth/internal";
 import { assertNever } from "@triarch/base";
 import type { HostRegistry } from "@triarch/enrollment";
 import {

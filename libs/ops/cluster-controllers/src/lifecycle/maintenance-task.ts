@@ -1,7 +1,7 @@
 // Runs `planMaintenance` on the leader, drains the admitted hosts, and moves the leadership away from them.
-import { drainStep, setUnschedulable, ifExists, objectKey, type RemainingPod } from "@triarch/access";
+import { drainStep, setUnschedulable, ifExists, objectKey, type RemainingPod } from "@triarch/access/internal";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import {
   isAdmitted,
   lifecycleProgress,

@@ -1,6 +1,6 @@
 // Runs `planUpgrade` on the leader. A host sees its turn in the progress, and restarts itself.
-import { listObjects } from "@triarch/access";
-import type { KubeClient } from "@triarch/client";
+import { listObjects } from "@triarch/access/internal";
+import type { KubeClient } from "@triarch/client/internal";
 import {
   ConditionTimers,
   lifecycleProgress,

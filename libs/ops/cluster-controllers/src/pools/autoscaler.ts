@@ -1,7 +1,7 @@
 // Reads the cluster for pools that have bounds, and says which should grow and which machines are idle.
-import { listObjects } from "@triarch/access";
+import { listObjects } from "@triarch/access/internal";
 import type { Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { ConditionTimers } from "@triarch/host-plan";
 import {
   idleMachines,

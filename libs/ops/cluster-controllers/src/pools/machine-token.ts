@@ -1,10 +1,10 @@
 // The token of a pool's machine. It admits only that name, and is deleted once the machine is ready or given up.
-import { ifExists, objectKey } from "@triarch/access";
+import { ifExists, objectKey } from "@triarch/access/internal";
 import type { Secret } from "@triarch/apimachinery";
-import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { bootstrapSecretName, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { formatJoinToken, joinGroup, tokenHostKey } from "@triarch/enrollment";
-import { publicKeyPin } from "@triarch/pki";
+import { publicKeyPin } from "@triarch/pki/internal";
 import { machineLabels, zoneLabel, poolLabel, type NodePool, type PoolMachine } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";
 

@@ -1,7 +1,7 @@
 // Syncs every NodePool. It is loaded only when one exists, because it brings the scheduler's plugins.
-import { listObjects } from "@triarch/access";
+import { listObjects } from "@triarch/access/internal";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { messageOf } from "@triarch/operation";
 import type { NodePool } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";

@@ -1,9 +1,9 @@
 // One pass over one NodePool: observe, plan, write the status, and only then act on it.
 import { isDeepStrictEqual } from "node:util";
-import { drainStep, setUnschedulable, ifExists, objectKey } from "@triarch/access";
+import { drainStep, setUnschedulable, ifExists, objectKey } from "@triarch/access/internal";
 import { randomSuffix, type Node } from "@triarch/apimachinery";
-import { generateBootstrapToken } from "@triarch/auth";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { generateBootstrapToken } from "@triarch/auth/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { ConditionTimers, typedSettings, virtualIpUrl } from "@triarch/host-plan";
 import { objectsGroup, objectRefs } from "@triarch/objects";
 import { messageOf, OperationError } from "@triarch/operation";

@@ -1,7 +1,7 @@
 // What a pool reads from its Nodes, and the labels that it keeps on them.
-import { applyObject } from "@triarch/access";
+import { applyObject } from "@triarch/access/internal";
 import { cloudTaintKey, type Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { machineLabels, zoneLabel, type NodeFacts, type NodePool } from "@triarch/pool-plan";
 
 export function factsOf(node: Node, pool: NodePool, zone: string | undefined): NodeFacts {

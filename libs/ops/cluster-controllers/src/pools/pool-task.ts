@@ -1,5 +1,5 @@
 // Keeps the NodePools. A sync can list every pod and evict some, so it runs beside the reconciler's passes.
-import { listObjects } from "@triarch/access";
+import { listObjects } from "@triarch/access/internal";
 import { objectRefs } from "@triarch/objects";
 import { messageOf } from "@triarch/operation";
 import type { NodePool } from "@triarch/pool-plan";

@@ -2,7 +2,7 @@
 // and passes values in the environment, so a user who can write the object cannot choose what runs on a server.
 import { join } from "node:path";
 import { decodeText, isFileName } from "@triarch/base";
-import { commandPath } from "@triarch/machine";
+import { commandPath } from "@triarch/machine/internal";
 import { isCode, messageOf, OperationError, printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import type { ExecProviderOptions, WorkerProvider } from "../pools/worker-provider.ts";

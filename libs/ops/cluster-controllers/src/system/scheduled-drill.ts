@@ -1,8 +1,8 @@
 // Runs a scheduled drill as a process of its own, which outlives a change of leader and records its result itself.
 import { once } from "node:events";
-import type { ClusterPaths } from "@triarch/host-files";
+import type { ClusterPaths } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
-import { ownProgram } from "@triarch/supervisor";
+import { ownProgram } from "@triarch/supervisor/internal";
 import { scheduledDrillMsMax } from "../ports.ts";
 
 const messageLengthMax = 300;

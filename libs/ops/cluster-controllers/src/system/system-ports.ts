@@ -1,8 +1,8 @@
 // The controllers' ports on a host: its clock, its data directory, TLS connections and child processes.
 import { join } from "node:path";
-import { MemberAccess, serverClient } from "@triarch/access";
+import { MemberAccess, serverClient } from "@triarch/access/internal";
 import { readEnrolledKeys } from "@triarch/enrollment";
-import { connectEtcd } from "@triarch/etcd-grpc";
+import { connectEtcd } from "@triarch/etcd-grpc/internal";
 import {
   etcdTls,
   readKeyring,
@@ -10,8 +10,8 @@ import {
   writeKeyring,
   type ClusterPaths,
   type Topology,
-} from "@triarch/host-files";
-import { addToLedger, readLedger, readOptionalFile } from "@triarch/pki";
+} from "@triarch/host-files/internal";
+import { addToLedger, readLedger, readOptionalFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import type { ControllerPorts, KeyFiles, StorePort } from "../ports.ts";
 import { execProvider } from "./exec-provider.ts";

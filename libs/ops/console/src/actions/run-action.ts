@@ -1,7 +1,7 @@
 // Carries out an action with the functions that the CLI calls, and with the user's credentials.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { MemberAccess } from "@triarch/access";
+import { MemberAccess } from "@triarch/access/internal";
 import {
   beginMaintenance,
   cordonNode,
@@ -9,12 +9,13 @@ import {
   endMaintenance,
   saveSnapshot,
   transferLeadership,
-} from "@triarch/admin";
+} from "@triarch/admin/internal";
 import { assertNever } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs } from "@triarch/client/internal";
 import { pointOptionsOf, type Action } from "@triarch/console-model";
 import { bytesText, OperationError } from "@triarch/operation";
-import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery";
+import { systemPlatform } from "@triarch/platform";
+import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery/internal";
 import { findBackups } from "../cluster/backup-source.ts";
 import type { Connection } from "../cluster/connection.ts";
 import type { ConsoleSettings } from "../cluster/settings.ts";
@@ -45,7 +46,7 @@ export async function runAction(action: Action, context: ActionContext): Promise
       await cordonNode(await connection.client(), action.node, action.isOn);
       return `${action.node} is ${action.isOn ? "cordoned" : "schedulable"}.`;
     case "drain":
-      await drainNode(await connection.client(), action.node, waiting);
+      await drainNode(await connection.client(), action.node, waiting, { platform: systemPlatform });
       return `${action.node} is drained.`;
     case "scale": {
       const { resource, namespace, name, replicas } = action;
@@ -71,7 +72,7 @@ async function save(file: string, { connection, settings, progress, signal }: Ac
   if (existsSync(file)) throw new OperationError("alreadyExists", `${file} exists`, { remedy: "choose another name" });
   const { keyFile } = settings.backups;
   const options = { ...connection.target, ...(keyFile !== undefined && { keyFile }) };
-  const { revision, sizeBytes } = await saveSnapshot(file, options, progress, signal);
+  const { revision, sizeBytes } = await saveSnapshot(file, options, progress, { signal, platform: systemPlatform });
   return `Saved revision ${revision} to ${file} (${bytesText(sizeBytes)}).`;
 }
 
@@ -87,7 +88,10 @@ async function restore(
       if (outcome.startsWith("created")) created += 1;
       if (outcome.startsWith("FAILED") || outcome.includes(";")) progress.note(`${label} ${outcome}`);
     };
-    return restoreNamespace(location, { ...options, ...pointOptionsOf(point), namespace }, report, signal);
+    return restoreNamespace(location, { ...options, ...pointOptionsOf(point), namespace }, report, {
+      signal,
+      platform: systemPlatform,
+    });
   });
   if (failed === 0) return `Created ${created} objects in ${namespace}.`;
   throw new OperationError("rejected", `${failed} objects are not as in the backup; ${created} were created`, {

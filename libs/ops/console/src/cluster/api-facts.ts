@@ -1,8 +1,15 @@
 // The state of the cluster for a user who is no administrator. `/readyz` of each server is open to every user and needs
 // no quorum. The rest is in objects, each of which the user may be forbidden to read.
-import { componentsAndNodes, hostProblems, readClusterObject, readHosts, type NamedHostStatus } from "@triarch/admin";
-import { loadKubeconfig } from "@triarch/client";
+import {
+  componentsAndNodes,
+  hostProblems,
+  readClusterObject,
+  readHosts,
+  type NamedHostStatus,
+} from "@triarch/admin/internal";
+import { loadKubeconfig } from "@triarch/client/internal";
 import type { Problem } from "@triarch/console-model";
+import { systemPlatform } from "@triarch/platform";
 import type { Connection } from "./connection.ts";
 import { identityOf, type ClusterFacts, type ServerFacts } from "./facts.ts";
 import { ignoreForbidden, problemOf } from "./problem.ts";
@@ -19,7 +26,7 @@ export class ApiFacts {
   }
 
   async read(): Promise<ClusterFacts> {
-    const { servers: urls } = await loadKubeconfig(this.#connection.kubeconfig);
+    const { servers: urls } = await loadKubeconfig(this.#connection.kubeconfig, { platform: systemPlatform });
     const probed = await Promise.all(urls.map((url) => this.#probe(url)));
     const isAvailable = probed.some(({ role }) => role === "serving");
     const objects = isAvailable
@@ -51,7 +58,7 @@ export class ApiFacts {
     const [hosts, object, api] = await Promise.all([
       readHosts(client).catch(ignoreForbidden),
       readClusterObject(client).catch(ignoreForbidden),
-      componentsAndNodes(client).catch(ignoreForbidden),
+      componentsAndNodes(client, { platform: systemPlatform }).catch(ignoreForbidden),
     ]);
     const notReady = (api?.nodes ?? []).filter(({ ready }) => !ready);
     const unreachable = (hosts ?? []).filter(({ role, state }) => role === "server" && state === "Unreachable");

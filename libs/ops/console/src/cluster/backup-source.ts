@@ -1,8 +1,9 @@
 // Where the console reads backups. The command line or the cluster's policy decides that, never the page.
-import { listSnapshots, readBackupState } from "@triarch/admin";
+import { listSnapshots, readBackupState } from "@triarch/admin/internal";
 import { pointOptionsOf, type PointOptions } from "@triarch/console-model";
 import { OperationError } from "@triarch/operation";
-import { parseTime, systemNow, type S3Options } from "@triarch/recovery";
+import { systemPlatform } from "@triarch/platform";
+import { parseTime, systemNow, type S3Options } from "@triarch/recovery/internal";
 import type { Connection } from "./connection.ts";
 
 export interface BackupOptions extends S3Options {
@@ -46,10 +47,11 @@ export async function findBackups(
 /** Turns `latest` and "10m ago" into a revision or a time, so that a restore reads what its preview read. */
 export async function fixPoint(point: string, { location, options }: BackupSource): Promise<string> {
   const { toTime, latest }: PointOptions = pointOptionsOf(point);
-  if (toTime !== undefined) return new Date(parseTime(toTime, systemNow()).atMs).toISOString();
+  if (toTime !== undefined)
+    return new Date(parseTime(toTime, systemNow({ platform: systemPlatform })).atMs).toISOString();
   if (latest !== true) return point.trim();
   const listing = { ...options, kubeconfig: undefined, directory: location };
-  const { windows } = await listSnapshots(listing, { note: () => undefined });
+  const { windows } = await listSnapshots(listing, { note: () => undefined }, { platform: systemPlatform });
   const newest = windows.find(({ series }) => options.history === undefined || series?.includes(options.history));
   if (newest !== undefined) return String(newest.to.revision);
   throw new OperationError("notFound", `${location} has no backups`, { remedy: "see `triarch snapshot schedule`" });

@@ -1,9 +1,15 @@
 // The console's access to the cluster, with the user's credentials and no others. It exists only while a page is open
 // or an action runs.
-import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access";
+import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import { seededRng, systemClock } from "@triarch/base";
-import { createKubeClient, loadKubeconfig, type BalancedKubeClient, type ClusterAccess } from "@triarch/client";
+import {
+  createKubeClient,
+  loadKubeconfig,
+  type BalancedKubeClient,
+  type ClusterAccess,
+} from "@triarch/client/internal";
 import { hasFailed, OperationError } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { cachedRead } from "./lifetime.ts";
 
 const userAgent = "triarch-console";
@@ -29,7 +35,7 @@ export class Connection {
     this.#openAdministration = cachedRead(
       systemClock,
       () => ageMsMax,
-      () => openCluster(target),
+      () => openCluster(target, { platform: systemPlatform }),
     );
     signal.addEventListener("abort", () => void this.#client?.then((client) => client.close()).catch(() => undefined));
   }
@@ -46,19 +52,25 @@ export class Connection {
 
   /** Another client, which the caller closes. */
   connect(): Promise<BalancedKubeClient> {
-    return connectWith(this.kubeconfig, userAgent, requestTimeoutMs);
+    return connectWith(this.kubeconfig, userAgent, { requestTimeoutMs, platform: systemPlatform });
   }
 
   /** Sends one GET to one server. */
   async getFrom(apiUrl: string, path: string): Promise<{ readonly statusCode: number; readonly text: string }> {
-    const access: ClusterAccess = { ...(await loadKubeconfig(this.kubeconfig)), servers: [apiUrl] };
-    const client = createKubeClient({
-      access,
-      clock: systemClock,
-      rng: seededRng(1),
-      userAgent,
-      requestTimeoutMs: 2_000,
-    });
+    const access: ClusterAccess = {
+      ...(await loadKubeconfig(this.kubeconfig, { platform: systemPlatform })),
+      servers: [apiUrl],
+    };
+    const client = createKubeClient(
+      {
+        access,
+        clock: systemClock,
+        rng: seededRng(1),
+        userAgent,
+        requestTimeoutMs: 2_000,
+      },
+      { platform: systemPlatform },
+    );
     try {
       const { statusCode, body } = await client.raw({ method: "GET", path, signal: this.signal });
       return { statusCode, text: Buffer.from(body).toString() };

@@ -1,5 +1,5 @@
 // What the overview and the hosts view are made from.
-import type { NamedHostStatus } from "@triarch/admin";
+import type { NamedHostStatus } from "@triarch/admin/internal";
 import type { Problem, ServerCard } from "@triarch/console-model";
 import type { ClusterObject } from "@triarch/objects";
 

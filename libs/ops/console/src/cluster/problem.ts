@@ -1,4 +1,4 @@
-import { ApiError, TransportError } from "@triarch/client";
+import { ApiError, TransportError } from "@triarch/client/internal";
 import type { Problem } from "@triarch/console-model";
 import { messageOf, OperationError } from "@triarch/operation";
 

@@ -1,9 +1,9 @@
 // Reads the state of the cluster as `triarch status` does, which needs no quorum. A user who may not do that gets what
 // the API allows.
-import type { ClusterConnection } from "@triarch/access";
-import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin";
+import type { ClusterConnection } from "@triarch/access/internal";
+import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin/internal";
 import { systemClock } from "@triarch/base";
-import { topologyOf } from "@triarch/host-files";
+import { topologyOf } from "@triarch/host-files/internal";
 import { ApiFacts } from "./api-facts.ts";
 import type { Connection } from "./connection.ts";
 import { identityOf, type ClusterFacts } from "./facts.ts";

@@ -1,7 +1,8 @@
 // The objects of one resource as rows of a table, kept current by a watch.
 import { seededRng, systemClock } from "@triarch/base";
-import type { KubeClient, KubeObject, ResourceRef } from "@triarch/client";
-import { createInformer, type SharedInformer } from "@triarch/informer";
+import type { KubeClient, KubeObject, ResourceRef } from "@triarch/client/internal";
+import { createInformer, type SharedInformer } from "@triarch/informer/internal";
+import { systemPlatform } from "@triarch/platform";
 import { cachedRead } from "./lifetime.ts";
 
 export interface RowSource<Source extends KubeObject, Row> {
@@ -30,17 +31,20 @@ export class RowCache<Row> {
       () => checkIntervalMs,
       () => client.list(ref, { ...select, limit: 1, metadataOnly: true, signal }),
     );
-    this.#informer = createInformer<Cached<Row>>({
-      client,
-      ref,
-      select,
-      clock: systemClock,
-      rng: seededRng(process.pid),
-      transform: (object) => {
-        const { name = "", namespace = "", uid = "", resourceVersion = "" } = object.metadata ?? {};
-        return { metadata: { name, namespace, uid, resourceVersion }, row: rowOf(object as never) };
+    this.#informer = createInformer<Cached<Row>>(
+      {
+        client,
+        ref,
+        select,
+        clock: systemClock,
+        rng: seededRng(process.pid),
+        transform: (object) => {
+          const { name = "", namespace = "", uid = "", resourceVersion = "" } = object.metadata ?? {};
+          return { metadata: { name, namespace, uid, resourceVersion }, row: rowOf(object as never) };
+        },
       },
-    });
+      { platform: systemPlatform },
+    );
   }
 
   /** @throws what a list of the resource fails with */

@@ -4,11 +4,12 @@ import type { AddressInfo } from "node:net";
 import { join, resolve } from "node:path";
 import websocket from "@fastify/websocket";
 import Fastify, { type FastifyInstance } from "fastify";
-import { openAdminAccess, type ClusterTarget } from "@triarch/access";
+import { openAdminAccess, type ClusterTarget } from "@triarch/access/internal";
 import { systemClock, systemTimers } from "@triarch/base";
-import { loadKubeconfig } from "@triarch/client";
+import { loadKubeconfig } from "@triarch/client/internal";
 import { sessionRejectedCode, socketProtocol } from "@triarch/console-model";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import { DrillRunner } from "../actions/drill-runner.ts";
 import { Jobs } from "../actions/jobs.ts";
 import type { BackupOptions } from "../cluster/backup-source.ts";
@@ -78,8 +79,9 @@ export async function startConsole({ target, backups, port, assetsFolder }: Cons
 }
 
 async function kubeconfigOf({ dataDir, kubeconfig }: ClusterTarget): Promise<string> {
-  if (kubeconfig === undefined) return (await openAdminAccess(dataDir)).directory.paths.kubeconfig;
-  await loadKubeconfig(kubeconfig).catch((cause: unknown) => {
+  if (kubeconfig === undefined)
+    return (await openAdminAccess(dataDir, { platform: systemPlatform })).directory.paths.kubeconfig;
+  await loadKubeconfig(kubeconfig, { platform: systemPlatform }).catch((cause: unknown) => {
     const remedy = "`triarch kubeconfig` on a server prints one";
     throw new OperationError("unreadable", `cannot use ${kubeconfig}: ${messageOf(cause)}`, { remedy, cause });
   });

@@ -1,10 +1,11 @@
 // The backups, and three ways to read them. Each of those opens a snapshot, so they run one at a time.
 import * as z from "zod";
-import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin";
+import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin/internal";
 import { exactJson, type JsonValue } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
 import { pointOptionsOf, type Comparison, type Findings, type ObjectHistory } from "@triarch/console-model";
 import { bytesText, hasFailed } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import {
   firstChangeToUndo,
   objectHistory,
@@ -12,7 +13,7 @@ import {
   restoreNamespace,
   type HistoryEntry,
   type ObjectOutcome,
-} from "@triarch/recovery";
+} from "@triarch/recovery/internal";
 import { findBackups, fixPoint, type BackupSource } from "../cluster/backup-source.ts";
 import { name, none, optionalName, text } from "../cluster/schemas.ts";
 import type { TopicContext, TopicTable } from "./topic.ts";
@@ -37,7 +38,11 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
         const where = source
           ? { ...source.options, kubeconfig: undefined, directory: source.location }
           : connection.target;
-        const { location, windows, files } = await listSnapshots(where, { note: (note) => notes.push(note) });
+        const { location, windows, files } = await listSnapshots(
+          where,
+          { note: (note) => notes.push(note) },
+          { platform: systemPlatform },
+        );
         return {
           location,
           windows: windows
@@ -59,10 +64,14 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
     open: ({ from, to, namespace }, context) =>
       reading(context, async ({ location, options }) => {
         const { signal } = context;
-        await using before = await openObjects(location, { ...options, ...pointOptionsOf(from) }, signal);
+        await using before = await openObjects(
+          location,
+          { ...options, ...pointOptionsOf(from) },
+          { signal, platform: systemPlatform },
+        );
         await using after = await (to === "now"
-          ? openObjects(undefined, options, signal)
-          : openObjects(location, { ...options, ...pointOptionsOf(to) }, signal));
+          ? openObjects(undefined, options, { signal, platform: systemPlatform })
+          : openObjects(location, { ...options, ...pointOptionsOf(to) }, { signal, platform: systemPlatform }));
         const differences = await snapshotDifferences({ before, after }, namespace === "" ? {} : { namespace });
         return { rows: differences.map(comparisonRow) };
       }),
@@ -72,7 +81,10 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
     open: ({ resource: type, name, namespace }, context) =>
       reading(context, async ({ location, options }) => {
         const scoped = { ...options, namespace: namespace || undefined };
-        const entries = await objectHistory(location, { type, name }, scoped, context.signal);
+        const entries = await objectHistory(location, { type, name }, scoped, {
+          signal: context.signal,
+          platform: systemPlatform,
+        });
         return { rows: historyRows(entries) };
       }),
   },
@@ -83,7 +95,10 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
         const point = await fixPoint(given, source);
         const rows: ObjectOutcome[] = [];
         const options = { ...source.options, ...pointOptionsOf(point), namespace, dryRun: true };
-        await restoreNamespace(source.location, options, (outcome) => rows.push(outcome), context.signal);
+        await restoreNamespace(source.location, options, (outcome) => rows.push(outcome), {
+          signal: context.signal,
+          platform: systemPlatform,
+        });
         return { rows, point };
       }),
   },

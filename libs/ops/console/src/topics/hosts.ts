@@ -1,5 +1,5 @@
 // The hosts view: each host, the operations that span them, and the shared settings. Pure.
-import { describeWait, redact, type NamedHostStatus } from "@triarch/admin";
+import { describeWait, redact, type NamedHostStatus } from "@triarch/admin/internal";
 import type { HostRow, Hosts, OperationRow, Selection, Tone } from "@triarch/console-model";
 import { lifecycleProgress, type RotationProgress } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";

@@ -1,5 +1,6 @@
-import { readTls, type Topology } from "@triarch/host-files";
-import { HttpFailure, requestJson } from "@triarch/supervisor";
+import { readTls, type Topology } from "@triarch/host-files/internal";
+import { systemPlatform } from "@triarch/platform";
+import { HttpFailure, requestJson } from "@triarch/supervisor/internal";
 
 export interface ApiRequest {
   readonly method?: "PUT" | "PATCH" | "DELETE";
@@ -23,11 +24,11 @@ export async function callApi<T>(
   request: ApiRequest = {},
 ): Promise<T | undefined> {
   const { identity = "admin", attempt = 0, ...options } = request;
-  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity);
+  const { caPem: ca, certificatePem: cert, keyPem: key } = await readTls(paths, identity, { platform: systemPlatform });
   const url = `${urls.api[attempt % urls.api.length]}${path}`;
   const headers = apiUser === undefined ? {} : { "impersonate-user": apiUser };
   try {
-    return await requestJson<T>(url, { ...options, headers, ca, cert, key });
+    return await requestJson<T>(url, { ...options, headers, ca, cert, key }, { platform: systemPlatform });
   } catch (error) {
     if (error instanceof HttpFailure && error.statusCode === 404) return undefined;
     throw error;

@@ -3,8 +3,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import { resourceRefs } from "@triarch/client";
-import { connectEtcd } from "@triarch/etcd-grpc";
+import { resourceRefs } from "@triarch/client/internal";
+import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import { systemPlatform } from "@triarch/platform";
 import { get } from "../members.ts";
 import type { Drill, Scenario } from "../scenario.ts";
 import { overloadChecks, overloadFactor, type ClusterState } from "./checks.ts";
@@ -91,7 +92,7 @@ function podTemplate(name: string): object {
 }
 
 async function readState({ client, access, leader }: Drill): Promise<ClusterState> {
-  const store = connectEtcd({ url: leader.etcdUrl, tls: access.etcdTls });
+  const store = connectEtcd({ url: leader.etcdUrl, tls: access.etcdTls }, { platform: systemPlatform });
   const { raftTerm } = await store.status().finally(() => store.close());
   const leases: Record<string, string> = {};
   for (const name of ["kube-scheduler", "kube-controller-manager"]) {

@@ -1,5 +1,5 @@
-import { certificateInfo, keyPairPaths } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { certificateInfo, keyPairPaths } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
 import { identitiesOf } from "./identities.ts";
@@ -16,7 +16,7 @@ export interface CertificateState {
 export function certificateStates(
   topology: Topology,
   nowMs: number,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<CertificateState[]> {
   const names = [
     ...(topology.masters.length > 0 ? caNames : ["ca"]),

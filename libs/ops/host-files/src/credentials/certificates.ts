@@ -1,5 +1,5 @@
 // Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
-import { renderKubeconfig } from "@triarch/client";
+import { renderKubeconfig } from "@triarch/client/internal";
 import {
   dayMs,
   ensureCa,
@@ -11,10 +11,10 @@ import {
   readOptionalFile,
   writePrivateFile,
   type KeyPair,
-} from "@triarch/pki";
+} from "@triarch/pki/internal";
 import { typedSettings, type Keyring, type Settings } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
@@ -27,8 +27,7 @@ const caDays = 3_650;
 export async function ensureCredentials(
   topology: Topology,
   nowMs: number,
-  { force = false } = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, force = false }: WithPlatform & { readonly force?: boolean | undefined },
 ): Promise<void> {
   const { paths, settings } = topology;
   const validity = { nowMs, validityDays: certificateLifetimeMs(settings) / dayMs };
@@ -50,8 +49,7 @@ export async function ensureCredentials(
             leaf.name,
             ca,
             { ...leaf, ...validity },
-            { force, chainPem: chainFor(leaf, keyring, ca) },
-            { platform },
+            { force, chainPem: chainFor(leaf, keyring, ca), platform },
           ),
         ),
       );
@@ -69,10 +67,7 @@ export function chainFor({ ca: name, usages }: Identity, { authorities }: Keyrin
 }
 
 /** Updates each kubeconfig with the current certificate and servers. Running components reload the files. */
-export async function writeKubeconfigs(
-  topology: Topology,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function writeKubeconfigs(topology: Topology, { platform }: WithPlatform): Promise<void> {
   const { paths, urls } = topology;
   const caPem = await platform.files.readFile(keyPairPaths(paths.pki, "ca").certificateFile, "utf8");
   await Promise.all(
@@ -94,7 +89,7 @@ export async function writeKubeconfigs(
 export async function removeCredentialsOf(
   paths: ClusterPaths,
   worker: { name: string; ip: string },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   for (const { name } of workerIdentities(worker)) {
     const { certificateFile, keyFile } = keyPairPaths(paths.pki, name);
@@ -118,11 +113,7 @@ export function kubeconfigText(
 }
 
 /** @throws OperationError when the pki folder lacks the key pair */
-export async function requireKeyPair(
-  paths: ClusterPaths,
-  name: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<KeyPair> {
+export async function requireKeyPair(paths: ClusterPaths, name: string, { platform }: WithPlatform): Promise<KeyPair> {
   const files = keyPairPaths(paths.pki, name);
   const pair = await readKeyPair(files, { platform });
   // The two files are read one after the other, and a rotation may replace them in between.
@@ -138,13 +129,8 @@ export function certificateLifetimeMs(settings: Settings): number {
 }
 
 /** Writes a private file durably, unless it already has this content. */
-export async function writeIfChanged(
-  file: string,
-  content: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
-  if ((await readOptionalFile(file, { platform })) !== content)
-    await writePrivateFile(file, content, undefined, { platform });
+export async function writeIfChanged(file: string, content: string, { platform }: WithPlatform): Promise<void> {
+  if ((await readOptionalFile(file, { platform })) !== content) await writePrivateFile(file, content, { platform });
 }
 
 /** The variables that etcdctl reads, to be sourced by a shell. */

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { readPolledFile } from "@triarch/pki";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import { readPolledFile } from "@triarch/pki/internal";
+import type { WithPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 
 export interface ClientTls {
@@ -10,16 +10,15 @@ export interface ClientTls {
 }
 
 /** Credentials for the etcd ports. */
-export function etcdTls(paths: ClusterPaths, { platform = systemPlatform }: OnPlatform = {}): Promise<ClientTls> {
-  return readTls(paths, "etcd-client", "etcd-ca", { platform });
+export function etcdTls(paths: ClusterPaths, { platform }: WithPlatform): Promise<ClientTls> {
+  return readTls(paths, "etcd-client", { ca: "etcd-ca", platform });
 }
 
 /** The key pair `name` of the pki folder, with the CA that verifies the other side. */
 export async function readTls(
   paths: ClusterPaths,
   name: string,
-  ca = "ca",
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, ca = "ca" }: WithPlatform & { readonly ca?: string | undefined },
 ): Promise<ClientTls> {
   const read = (file: string): Promise<string> => readPolledFile(platform, join(paths.pki, file));
   const [caPem, certificatePem, keyPem] = await Promise.all([

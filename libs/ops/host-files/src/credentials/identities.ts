@@ -2,7 +2,7 @@
 // that no Kubernetes identity can open the store, and `front-proxy-ca`, whose client may assert any user's identity.
 import { isIPv4, isIPv6 } from "node:net";
 import { join } from "node:path";
-import type { CertificateNames } from "@triarch/pki";
+import type { CertificateNames } from "@triarch/pki/internal";
 import { settingList, typedSettings, type Settings } from "@triarch/host-plan";
 import type { caNames } from "../specs/bundle.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";

@@ -23,8 +23,8 @@ import {
   splitCertificates,
   writeKeyPair,
   writePrivateFile,
-} from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+} from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 export const keyringName = "keyring.json";
 export const secretsKeysName = "secrets-encryption.json";
@@ -33,7 +33,7 @@ export const secretsKeysName = "secrets-encryption.json";
 let lastRead: { readonly content: string; readonly keyring: Keyring } | undefined;
 
 /** Without the file, the keys of Secrets are taken from their own. @throws OperationError if it is unusable */
-export async function readKeyring(pki: string, { platform = systemPlatform }: OnPlatform = {}): Promise<Keyring> {
+export async function readKeyring(pki: string, { platform }: WithPlatform): Promise<Keyring> {
   const content = await readOptionalFile(join(pki, keyringName), { platform });
   if (content !== undefined) {
     if (lastRead?.content !== content) lastRead = { content, keyring: parseKeyring(content, join(pki, keyringName)) };
@@ -60,12 +60,8 @@ export function parseKeyring(content: string, source: string): Keyring {
   }
 }
 
-export function writeKeyring(
-  pki: string,
-  keyring: Keyring,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
-  return writePrivateFile(join(pki, keyringName), JSON.stringify(keyring), undefined, { platform });
+export function writeKeyring(pki: string, keyring: Keyring, { platform }: WithPlatform): Promise<void> {
+  return writePrivateFile(join(pki, keyringName), JSON.stringify(keyring), { platform });
 }
 
 export function keyringDigest(keyring: Keyring): string {
@@ -85,7 +81,7 @@ export async function installKeyring(
 ): Promise<void> {
   const replace = async (name: string, content: string): Promise<void> => {
     if ((await readOptionalFile(join(pki, name), { platform })) !== content)
-      await writePrivateFile(join(pki, name), content, undefined, { platform });
+      await writePrivateFile(join(pki, name), content, { platform });
   };
   await replace(secretsKeysName, secretsKeysText(secrets));
   const { keyPem = await ensureSigningKey(pki, "sa", { platform }), nextPem = [], former = [] } = serviceAccount ?? {};
@@ -112,7 +108,7 @@ export function publicHalfOf(keyPem: string): string {
 }
 
 /** The name is random, so that the keys of two clusters, or of two histories of one, never share it. */
-export function newSecretsKey({ platform = systemPlatform }: OnPlatform<"random"> = {}): SecretsKey {
+export function newSecretsKey({ platform }: WithPlatform<"random">): SecretsKey {
   return {
     name: `triarch-${platform.random.bytes(6).toString("hex")}`,
     secret: platform.random.bytes(32).toString("base64"),
@@ -148,7 +144,7 @@ export function secretsKeysIn(content: string | undefined): SecretsKeys | undefi
 }
 
 /** The digest of this machine's ca.crt. */
-export async function readTrust(pki: string, { platform = systemPlatform }: OnPlatform = {}): Promise<string> {
+export async function readTrust(pki: string, { platform }: WithPlatform): Promise<string> {
   return trustDigest(await platform.files.readFile(keyPairPaths(pki, "ca").certificateFile, "utf8"));
 }
 

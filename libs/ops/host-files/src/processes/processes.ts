@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { settingList } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { programCommand, type ProcessSpec } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { programCommand, type ProcessSpec } from "@triarch/supervisor/internal";
 import { nodeFailoverMs } from "../settings/node-failover.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "../topology/topology.ts";
@@ -45,10 +45,7 @@ const flagsWithoutRestart = ["--server-ip", "--reserved-ports"];
 const masterAllocator = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024), MALLOC_TRIM_THRESHOLD_: String(1024 * 1024) };
 
 /** Every process to run. A master that has no member yet has none. */
-export function processesOf(
-  topology: Topology,
-  { platform = systemPlatform }: OnPlatform = {},
-): readonly HostProcess[] {
+export function processesOf(topology: Topology, { platform }: WithPlatform): readonly HostProcess[] {
   const { masters, workers, hostProxy } = topology;
   const ownedBy =
     (host: string) =>

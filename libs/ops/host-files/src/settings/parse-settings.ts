@@ -11,8 +11,8 @@ import {
   parseIpRange,
 } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { parseLogLevels } from "@triarch/telemetry";
+import type { WithPlatform } from "@triarch/platform";
+import { parseLogLevels } from "@triarch/telemetry/internal";
 import {
   isList,
   setting,
@@ -205,7 +205,7 @@ function isLogLevel(value: string): boolean {
 }
 
 /** @throws OperationError when a setting names a file that cannot be read */
-export async function requireFiles(settings: Settings, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function requireFiles(settings: Settings, { platform }: WithPlatform): Promise<void> {
   for (const name of settingNames.filter((key) => settingTable[key].type.startsWith("file"))) {
     for (const file of settingList(settings, name)) {
       await platform.files.access(file, constants.R_OK).catch(() => {

@@ -1,7 +1,7 @@
 // Settings that name files are shared by digest. Servers keep the content in pki/files/ and pass it to each other.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { writePrivateFile } from "@triarch/pki";
+import { writePrivateFile } from "@triarch/pki/internal";
 import {
   isFileSetting,
   isList,
@@ -11,7 +11,7 @@ import {
   type Settings,
   type SharedSettings,
 } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 export const sharedFileBytesMax = 256 * 1024;
 
@@ -29,7 +29,7 @@ export class SharedFiles {
   /** Components read most files when they start, so an edit counts from the next start of the supervisor. */
   readonly #contentByPath = new Map<string, Uint8Array>();
 
-  constructor(pkiFolder: string, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(pkiFolder: string, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#folder = join(pkiFolder, "files");
   }
@@ -60,7 +60,7 @@ export class SharedFiles {
   /** @returns the path of the copy */
   async write(content: Uint8Array): Promise<string> {
     const path = this.#pathOf(digestOf(content));
-    await writePrivateFile(path, content, undefined, { platform: this.#platform });
+    await writePrivateFile(path, content, { platform: this.#platform });
     return path;
   }
 

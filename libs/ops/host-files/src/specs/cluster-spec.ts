@@ -1,11 +1,11 @@
 // The description of a local cluster, stored as `cluster.json` in its data directory. The first `up` creates it and
 // later starts read it, so that ports, names and identities are stable.
 import { join } from "node:path";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
 import type { Settings } from "@triarch/host-plan";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { supervisorPaths } from "@triarch/supervisor";
+import type { WithPlatform } from "@triarch/platform";
+import { supervisorPaths } from "@triarch/supervisor/internal";
 import type { MemberState, SettingsState } from "./stored-state.ts";
 import { otherOwnerError } from "./other-owner.ts";
 
@@ -77,7 +77,7 @@ export function newClusterSpec(
     runtime: Runtime;
     basePort: number;
   },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): ClusterSpec {
   const { basePort, runtime } = options;
   return {
@@ -186,7 +186,7 @@ export type ClusterPaths = ReturnType<typeof clusterPaths>;
  */
 export async function readClusterSpec(
   paths: ClusterPaths,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<ClusterSpec | undefined> {
   let entries: string[];
   try {
@@ -226,10 +226,7 @@ export async function readClusterSpec(
 }
 
 /** @throws OperationError when there is no cluster */
-export async function requireClusterSpec(
-  paths: ClusterPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<ClusterSpec> {
+export async function requireClusterSpec(paths: ClusterPaths, { platform }: WithPlatform): Promise<ClusterSpec> {
   const spec = await readClusterSpec(paths, { platform });
   if (spec === undefined) {
     throw new OperationError("noCluster", `there is no cluster in ${paths.root}`, {
@@ -242,10 +239,10 @@ export async function requireClusterSpec(
 export async function writeClusterSpec(
   paths: ClusterPaths,
   spec: ClusterSpec,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   await ensurePrivateDirectory(paths.root, { platform });
-  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, undefined, { platform });
+  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, { platform });
 }
 
 function range(count: number): number[] {

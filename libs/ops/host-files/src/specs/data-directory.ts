@@ -1,8 +1,8 @@
 // Recognises what a data directory holds, so that every command either serves it or says why not.
 import { join } from "node:path";
-import { replacementPaths } from "@triarch/backup";
+import { replacementPaths } from "@triarch/backup/internal";
 import { isCode, messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { clusterPaths, requireClusterSpec, type ClusterPaths, type ClusterSpec } from "./cluster-spec.ts";
 import { hostPaths, readHostSpec, type HostPaths, type HostSpec } from "./host-spec.ts";
 
@@ -23,10 +23,7 @@ export type SupervisedDirectory = DirectoryOf<"local" | "server" | "agent">;
 export const startCommands = { local: "up", server: "server", agent: "agent" } as const;
 
 /** Changes nothing. A missing directory is `empty`. @throws OperationError when the directory cannot be read */
-export async function inspectDataDirectory(
-  dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<DataDirectory> {
+export async function inspectDataDirectory(dataDir: string, { platform }: WithPlatform): Promise<DataDirectory> {
   const paths = clusterPaths(dataDir);
   const entries = await entriesOf(platform, paths.root);
   if (platform.files.existsSync(replacementPaths(paths.root).journal)) {
@@ -80,7 +77,7 @@ const explanations = {
 export async function requireDataDirectory<Kind extends DataDirectory["kind"]>(
   dataDir: string,
   kinds: readonly Kind[],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<DirectoryOf<Kind>> {
   const directory = await inspectDataDirectory(dataDir, { platform });
   if (kinds.some((kind) => kind === directory.kind)) return directory as DirectoryOf<Kind>;
@@ -113,11 +110,7 @@ async function entriesOf(platform: Platform, root: string): Promise<readonly str
 }
 
 /** 0.2.0 recorded nothing about a store that it had yet to create. Its first start created the CA before the store. */
-export function hasNeverStarted(
-  paths: ClusterPaths,
-  stores: readonly string[],
-  { platform = systemPlatform }: OnPlatform = {},
-): boolean {
+export function hasNeverStarted(paths: ClusterPaths, stores: readonly string[], { platform }: WithPlatform): boolean {
   return (
     !platform.files.existsSync(join(paths.pki, "ca.key")) && !stores.some((store) => platform.files.existsSync(store))
   );

@@ -1,15 +1,15 @@
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 export const localDataDir = ".triarch";
 const systemDataDir = "/var/lib/triarch";
 
 /** Where `server` and `agent` keep their data without --data-dir. */
-export function defaultHostDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
+export function defaultHostDataDir({ platform }: WithPlatform): string {
   return platform.process.env["TRIARCH_DATA_DIR"] || (platform.process.getuid?.() === 0 ? systemDataDir : localDataDir);
 }
 
 /** The cluster that other commands use without --data-dir: a local one in the working directory, else this host's. */
-export function defaultDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
+export function defaultDataDir({ platform }: WithPlatform): string {
   return (
     platform.process.env["TRIARCH_DATA_DIR"] ||
     (!platform.files.existsSync(localDataDir) && platform.files.existsSync(systemDataDir)
@@ -19,7 +19,7 @@ export function defaultDataDir({ platform = systemPlatform }: OnPlatform = {}): 
 }
 
 /** What `doctor` checks without --data-dir: an existing cluster, else the disk that a new host would use. */
-export function defaultDoctorDataDir({ platform = systemPlatform }: OnPlatform = {}): string {
+export function defaultDoctorDataDir({ platform }: WithPlatform): string {
   const existing = defaultDataDir({ platform });
   return platform.files.existsSync(existing) ? existing : (unitDataDir(platform) ?? defaultHostDataDir({ platform }));
 }

@@ -1,6 +1,6 @@
 // host.json as the plan's model, and back.
 import { assertDefined } from "@triarch/base";
-import { clusterIdOf, memberIdOf } from "@triarch/etcd-server";
+import { clusterIdOf, memberIdOf } from "@triarch/etcd-server/internal";
 import {
   firstIncarnation,
   nextIncarnationNumber,

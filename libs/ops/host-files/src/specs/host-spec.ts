@@ -2,7 +2,7 @@
 // Only host.json, the CA and signing keys, pki/host.secret, store/ and kubelet/ are state: leaf certificates, kubeconfigs
 // and the master's configuration are derived from them at every start.
 import { join } from "node:path";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
 import {
   hostPort,
   setting,
@@ -13,7 +13,7 @@ import {
   type Settings,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { clusterPaths } from "./cluster-spec.ts";
 import { noMemberState, type MemberState, type SettingsState } from "./stored-state.ts";
 import { otherOwnerError } from "./other-owner.ts";
@@ -78,10 +78,7 @@ export function hostPaths(dataDir: string) {
 export type HostPaths = ReturnType<typeof hostPaths>;
 
 /** @throws OperationError when host.json is unreadable or has an unknown version */
-export async function readHostSpec(
-  paths: HostPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<HostSpec> {
+export async function readHostSpec(paths: HostPaths, { platform }: WithPlatform): Promise<HostSpec> {
   try {
     const spec = JSON.parse(await platform.files.readFile(paths.spec, "utf8")) as HostSpec;
     if (spec.formatVersion !== 1) throw new Error(`unknown format version ${String(spec.formatVersion)}`);
@@ -102,13 +99,9 @@ export async function readHostSpec(
 }
 
 /** Replaces host.json atomically and durably. */
-export async function writeHostSpec(
-  paths: HostPaths,
-  spec: HostSpec,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function writeHostSpec(paths: HostPaths, spec: HostSpec, { platform }: WithPlatform): Promise<void> {
   await ensurePrivateDirectory(paths.root, { platform });
-  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, undefined, { platform });
+  await writePrivateFile(paths.spec, `${JSON.stringify(spec, undefined, 2)}\n`, { platform });
 }
 
 /** The URLs of the server that `spec` describes. */

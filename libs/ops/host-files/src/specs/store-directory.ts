@@ -1,15 +1,15 @@
 // Inspects a member's folder and its owner tag, and moves the folder aside. It may be a mount point or a link.
 import { dirname, join } from "node:path";
-import { describeAbandoned, memberDataDir, readAbandonedMark } from "@triarch/etcd-server";
-import { writePrivateFile } from "@triarch/pki";
+import { describeAbandoned, memberDataDir, readAbandonedMark } from "@triarch/etcd-server/internal";
+import { writePrivateFile } from "@triarch/pki/internal";
 import type { ObservedStore, StoreTag } from "@triarch/host-plan";
 import { isCode, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 const tagFile = (dataDir: string): string => join(memberDataDir(dataDir).root, "owner.json");
 
 /** Synchronous, so that the supervisor can call it between an exit and the restart. @throws if the disk fails */
-export function observeStore(dataDir: string, { platform = systemPlatform }: OnPlatform = {}): ObservedStore {
+export function observeStore(dataDir: string, { platform }: WithPlatform): ObservedStore {
   const { log, database, ready, reseedMark } = memberDataDir(dataDir);
   const mark = readAbandonedMark(dataDir, { platform });
   return {
@@ -21,20 +21,12 @@ export function observeStore(dataDir: string, { platform = systemPlatform }: OnP
   };
 }
 
-export function writeStoreTag(
-  dataDir: string,
-  tag: StoreTag,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
-  return writePrivateFile(tagFile(dataDir), JSON.stringify({ formatVersion: 1, ...tag }), undefined, { platform });
+export function writeStoreTag(dataDir: string, tag: StoreTag, { platform }: WithPlatform): Promise<void> {
+  return writePrivateFile(tagFile(dataDir), JSON.stringify({ formatVersion: 1, ...tag }), { platform });
 }
 
 /** One rename, within the store's own file system. @returns where the data is now */
-export async function setStoreAside(
-  dataDir: string,
-  suffix: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<string> {
+export async function setStoreAside(dataDir: string, suffix: string, { platform }: WithPlatform): Promise<string> {
   const isOwnDisk =
     isLink(platform, dataDir) ||
     platform.files.lstatSync(dataDir).dev !== platform.files.lstatSync(dirname(dataDir)).dev;

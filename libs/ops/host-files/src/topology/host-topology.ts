@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
 import { hostPort, setting, typedSettings, virtualIpUrl } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
 import { isFree } from "./ports.ts";
@@ -66,10 +66,10 @@ export function usableVirtualIpUrl({ settings, silentVirtualIp }: HostSpec): str
 /** Hosts on loopback addresses share one machine, so none of them takes the usual ports. */
 export async function busyHealthPorts(
   { address }: HostOutline,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly number[]> {
   const busy = Object.values(healthPorts).map(async (port) =>
-    !isLoopback(address) && (await isFree(port, undefined, { platform })) ? [] : [port],
+    !isLoopback(address) && (await isFree(port, { platform })) ? [] : [port],
   );
   return (await Promise.all(busy)).flat();
 }

@@ -1,14 +1,11 @@
 import { once } from "node:events";
 import { isCode, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 /** @throws OperationError naming every loopback port that is in use */
-export async function requireFreePorts(
-  ports: readonly number[],
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function requireFreePorts(ports: readonly number[], { platform }: WithPlatform): Promise<void> {
   const busy = (
-    await Promise.all(ports.map(async (port) => ((await isFree(port, undefined, { platform })) ? [] : [port])))
+    await Promise.all(ports.map(async (port) => ((await isFree(port, { platform })) ? [] : [port])))
   ).flat();
   if (busy.length === 0) return;
   const many = busy.length > 1;
@@ -24,8 +21,7 @@ export async function requireFreePorts(
 /** Whether this process could listen on the port. @throws Error if `host` is not an address of this machine */
 export async function isFree(
   port: number,
-  host = "127.0.0.1",
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, host = "127.0.0.1" }: WithPlatform & { readonly host?: string | undefined },
 ): Promise<boolean> {
   const server = platform.network.createServer({}, (socket) => socket.destroy());
   try {
@@ -40,10 +36,7 @@ export async function isFree(
 }
 
 /** Whether the URL's port accepts a TCP connection within two seconds. */
-export async function isListening(
-  { hostname, port }: URL,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<boolean> {
+export async function isListening({ hostname, port }: URL, { platform }: WithPlatform): Promise<boolean> {
   const socket = platform.network.connect({ host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) });
   const connected = await once(socket, "connect", { signal: platform.timers.timeout(2_000) }).then(
     () => true,

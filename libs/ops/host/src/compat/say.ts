@@ -1,8 +1,8 @@
 // The released entry points of a host, which take a function for their messages in place of a logger.
-import type { HostPaths } from "@triarch/host-files";
+import type { HostPaths } from "@triarch/host-files/internal";
 import { printable } from "@triarch/operation";
 import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import { sentenceLogger, type Say } from "@triarch/telemetry";
+import { sentenceLogger, type Say } from "@triarch/telemetry/internal";
 import { enrollHost } from "../run/enroll.ts";
 import type { HostOptions } from "../run/host-options.ts";
 import type { InstalledHost } from "../run/installed-host.ts";
@@ -13,9 +13,9 @@ type ReleasedContext = Omit<HostContext, "logger"> & { readonly say: Say };
 export function enroll(
   options: HostOptions,
   context: ReleasedContext,
-  onPlatform?: OnPlatform,
+  { platform = systemPlatform }: OnPlatform = {},
 ): Promise<InstalledHost> {
-  return enrollHost(options, { ...context, logger: sentenceLogger(context.say) }, onPlatform);
+  return enrollHost(options, { ...context, logger: sentenceLogger(context.say) }, { platform });
 }
 
 export function runHost(host: InstalledHost, context: ReleasedContext): Promise<void> {

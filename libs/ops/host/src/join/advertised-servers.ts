@@ -1,5 +1,5 @@
 // A host joins at any address of a server, and afterwards uses only those that the servers advertise.
-import { isListening } from "@triarch/host-files";
+import { isListening } from "@triarch/host-files/internal";
 import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

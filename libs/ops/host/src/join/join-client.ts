@@ -1,12 +1,12 @@
 // Requests from a host to the servers' supervisors.
 import type { PeerCertificate } from "node:tls";
 import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/enrollment";
-import { serverCommonName } from "@triarch/host-files";
+import { serverCommonName } from "@triarch/host-files/internal";
 import { durationText, hasFailed, messageOf, OperationError } from "@triarch/operation";
-import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
 const clockSkewMaxMs = 60_000;
@@ -31,8 +31,7 @@ export class Unavailable extends OperationError {
 export async function discoverCa(
   apiUrl: string,
   caPin: string,
-  now: () => number = () => platform.clock.nowMs(),
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, now = () => platform.clock.nowMs() }: WithPlatform & { readonly now?: (() => number) | undefined },
 ): Promise<string> {
   const info = await send<Partial<ClusterInfo>>(platform, apiUrl, "info", {
     rejectUnauthorized: false,
@@ -83,9 +82,7 @@ export function checkIsServer(_host: string, { subject }: PeerCertificate): Erro
 export function callServer<T>(
   server: { readonly apiUrl: string; readonly caPem: string },
   action: string,
-  body?: object,
-  options: JsonRequest = {},
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, body, ...options }: WithPlatform & JsonRequest,
 ): Promise<T> {
   return send<T>(platform, server.apiUrl, action, {
     ca: server.caPem,

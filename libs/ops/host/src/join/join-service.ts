@@ -9,7 +9,7 @@ import {
   isHostRemoved,
   parseBootstrapToken,
   type HostRecord,
-} from "@triarch/auth";
+} from "@triarch/auth/internal";
 import {
   requireFreeIdentity,
   hashSecret,
@@ -31,7 +31,7 @@ import {
   requireKeyPair,
   workerIdentities,
   type Topology,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import {
   closedRecipients,
   isEmptyKeyring,
@@ -43,9 +43,9 @@ import {
   type SettingName,
 } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
+import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
 
 export interface JoinServiceOptions {

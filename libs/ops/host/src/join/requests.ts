@@ -2,8 +2,8 @@
 import * as z from "zod/mini";
 import { isIpv4, isIpv6 } from "@triarch/apimachinery";
 import type { HostCredentials, JoinRequest } from "@triarch/enrollment";
-import { isCertificateName, isDnsName } from "@triarch/host-files";
-import { HttpFailure } from "@triarch/supervisor";
+import { isCertificateName, isDnsName } from "@triarch/host-files/internal";
+import { HttpFailure } from "@triarch/supervisor/internal";
 
 const apiNamesMax = 100;
 const csrLengthMax = 8_192;

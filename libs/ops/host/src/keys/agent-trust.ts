@@ -1,7 +1,7 @@
 // An agent has no keyring. A server tells it which CAs to trust, and it requests new certificates when they differ.
-import { readTls, trustDigest } from "@triarch/host-files";
+import { readTls, trustDigest } from "@triarch/host-files/internal";
 import type { DesiredHost, HostReport } from "@triarch/host-plan";
-import { isIssuedBy } from "@triarch/pki";
+import { isIssuedBy } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import type { Machine, PeerNews } from "../machine/machine.ts";
 import { receiptsPerAgentMax } from "../peers/agent-receipts.ts";
@@ -60,7 +60,7 @@ export class AgentTrust {
 
   /** Empty if a renewal was interrupted. It writes ca.crt first, and the certificate of kube-proxy last. */
   async #read(name: string): Promise<string> {
-    const { caPem, certificatePem } = await readTls(this.#machine.topology.paths, `${name}-proxy`, undefined, {
+    const { caPem, certificatePem } = await readTls(this.#machine.topology.paths, `${name}-proxy`, {
       platform: this.#platform,
     });
     const files = caPem + certificatePem;

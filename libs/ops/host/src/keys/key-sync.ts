@@ -10,7 +10,7 @@ import {
   readTrust,
   writeKeyring,
   type ClientTls,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import {
   closedRecipients,
   expectedStoreId,
@@ -29,10 +29,10 @@ import {
   readPolledFile,
   revokedSerials,
   type LedgerEntry,
-} from "@triarch/pki";
+} from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { HttpFailure } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
 import { pollPeer } from "../peers/peer-connections.ts";
@@ -141,11 +141,11 @@ export class KeySync {
   }
 
   async #call<T>(apiUrl: string, action: string, body: object): Promise<T> {
-    return callPeer<T>(apiUrl, await this.#adminTls(), action, body, undefined, { platform: this.#platform });
+    return callPeer<T>(apiUrl, await this.#adminTls(), action, body, { platform: this.#platform });
   }
 
   #adminTls(): Promise<ClientTls> {
-    return readTls(this.#machine.topology.paths, "admin", undefined, { platform: this.#platform });
+    return readTls(this.#machine.topology.paths, "admin", { platform: this.#platform });
   }
 
   async #install(

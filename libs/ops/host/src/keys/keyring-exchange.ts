@@ -1,11 +1,11 @@
 // POST /v1/keys, from both ends: a server sends its keyring to another member, and receives that member's.
 import type { EnrolledKeys } from "@triarch/enrollment";
-import { keyringDigest, parseKeyring } from "@triarch/host-files";
+import { keyringDigest, parseKeyring } from "@triarch/host-files/internal";
 import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { HttpFailure } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { PeersResponse } from "../peers/peer-client.ts";
 import { openKeyring, sealKeyring } from "./sealed-keyring.ts";
 

@@ -1,7 +1,7 @@
 // Which of a machine's certificates the ledger records, for whom, and when they are replaced. Pure.
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import { storeOwner, type DesiredHost, type Membership } from "@triarch/host-plan";
-import { revokedSerials, type LedgerEntry } from "@triarch/pki";
+import { revokedSerials, type LedgerEntry } from "@triarch/pki/internal";
 
 export interface Ownership {
   readonly isRecorded: (identity: { readonly name: string; readonly usages: readonly string[] }) => boolean;

@@ -9,7 +9,7 @@ import {
   hkdfSync,
 } from "node:crypto";
 import type { EnrolledKeys } from "@triarch/enrollment";
-import { parseKeyring } from "@triarch/host-files";
+import { parseKeyring } from "@triarch/host-files/internal";
 import type { Keyring } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 

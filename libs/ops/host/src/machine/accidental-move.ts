@@ -1,5 +1,5 @@
 // Releases up to 0.4.0 moved a host to the default route's address when its own was gone for five seconds.
-import type { HostSpec } from "@triarch/host-files";
+import type { HostSpec } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";

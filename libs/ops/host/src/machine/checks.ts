@@ -2,11 +2,18 @@
 import { release } from "node:os";
 import { dirname } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
-import { bindAddress, hasWorker, isFree, managesNetwork, supervisorPort, type HostOutline } from "@triarch/host-files";
+import {
+  bindAddress,
+  hasWorker,
+  isFree,
+  managesNetwork,
+  supervisorPort,
+  type HostOutline,
+} from "@triarch/host-files/internal";
 import { clusterNetworks, typedSettings } from "@triarch/host-plan";
-import { hasCommand, tryCommand } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine/internal";
 import { bytesText, isCode, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { addressCandidates, type NetworkState } from "./address-candidates.ts";
 import { checkCgroupControllers } from "./cgroup-checks.ts";
 import { advisory, check, type Check } from "./check.ts";
@@ -14,10 +21,7 @@ import { checkCriRuntime } from "./cri-checks.ts";
 import { checkDockerEngine, checkPackages, checkRouteToPods } from "./worker-checks.ts";
 
 /** The addresses belong to this machine and the ports are free. */
-export async function checkPorts(
-  host: HostOutline,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<readonly Check[]> {
+export async function checkPorts(host: HostOutline, { platform }: WithPlatform): Promise<readonly Check[]> {
   const bind = bindAddress(host);
   const { port: apiPort, etcdPort, peerPort, kubeletPort } = typedSettings(host.settings);
   const serverPorts =
@@ -29,7 +33,7 @@ export async function checkPorts(
   ];
   const checks: Check[] = [];
   for (const [i, { flag, address, port }] of wanted.entries()) {
-    const free = await isFree(port, address, { platform }).catch(() => undefined);
+    const free = await isFree(port, { host: address, platform }).catch(() => undefined);
     if (free === undefined)
       return [
         check(
@@ -56,7 +60,7 @@ export async function checkPorts(
 export async function checkSystem(
   host: HostOutline,
   dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<readonly Check[]> {
   const checks = [await checkDisk(platform, dataDir), ...checkRanges(host)];
   if (!managesNetwork(host)) return checks;
@@ -67,10 +71,10 @@ export async function checkSystem(
   const packages = await checkPackages(platform, host);
   checks.push(...packages);
   if (packages.some(({ result }) => result === "failed")) return checks;
-  checks.push(...(await checkModules(host, undefined, { platform })));
+  checks.push(...(await checkModules(host, { platform })));
   if (hasWorker(host)) checks.push(...(await checkCgroupControllers(platform.files)));
   if (hasWorker(host) && typedSettings(host.settings).runtime === "docker")
-    checks.push(await checkDockerEngine(undefined, { platform }));
+    checks.push(await checkDockerEngine({ platform }));
   if (hasWorker(host) && typedSettings(host.settings).runtime === "cri")
     checks.push(...(await checkCriRuntime(platform, host)));
   return checks;
@@ -82,8 +86,7 @@ export async function checkSystem(
  */
 export async function checkModules(
   host: HostOutline,
-  probe?: (name: string) => Promise<boolean>,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, probe }: WithPlatform & { readonly probe?: ((name: string) => Promise<boolean>) | undefined },
 ): Promise<readonly Check[]> {
   const isAvailable = probe ?? ((name) => hasModule(platform, name));
   const routing = typedSettings(host.settings).podRouting;
@@ -124,7 +127,7 @@ async function hasModule(platform: Platform, name: string): Promise<boolean> {
     return true;
   if (
     (await hasCommand("modprobe", { platform })) &&
-    (await tryCommand("modprobe", [name], undefined, { platform })).exitCode === 0
+    (await tryCommand("modprobe", [name], { platform })).exitCode === 0
   )
     return true;
   const link = [
@@ -137,9 +140,7 @@ async function hasModule(platform: Platform, name: string): Promise<boolean> {
     ...(name === "vxlan" ? ["id", "1", "dstport", "8472"] : []),
   ];
   const trial = name === "xt_comment" ? ["iptables", "-w", "-A", "INPUT", "-m", "comment", "--comment", "probe"] : link;
-  return (
-    sysctl === undefined && (await tryCommand("unshare", ["--net", ...trial], undefined, { platform })).exitCode === 0
-  );
+  return sysctl === undefined && (await tryCommand("unshare", ["--net", ...trial], { platform })).exitCode === 0;
 }
 
 function checkRanges({ address, settings }: HostOutline): Check[] {
@@ -190,7 +191,7 @@ export async function detectAddress(platform: Platform, virtualIp?: string): Pro
 
 /** Whether a socket can be bound to the address. */
 export function isOwnAddress(platform: Platform, address: string): Promise<boolean> {
-  return isFree(0, address, { platform }).then(
+  return isFree(0, { host: address, platform }).then(
     () => true,
     (error: unknown) => !isCode(error, "EADDRNOTAVAIL") && !isCode(error, "EAFNOSUPPORT"),
   );

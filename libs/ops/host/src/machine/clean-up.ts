@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/host-files";
+import { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "@triarch/host-files/internal";
 import {
   dockerClient,
   dockerVersion,
@@ -10,9 +10,9 @@ import {
   systemCriEndpoint,
   tryCommand,
   unmountBelow,
-} from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { programCommand } from "@triarch/supervisor";
+} from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { programCommand } from "@triarch/supervisor/internal";
 import { removePodBridge } from "./pod-bridge.ts";
 
 const kubeletRoot = "/var/lib/kubelet";
@@ -20,7 +20,7 @@ const kubeletRoot = "/var/lib/kubelet";
 const scratchNamespace = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
 /** Removes the containers, cgroups, mounts, rules, routes and bridge of this machine's stopped nodes. */
-export async function cleanUpNodes(topology: Topology, { platform = systemPlatform }: OnPlatform = {}): Promise<void> {
+export async function cleanUpNodes(topology: Topology, { platform }: WithPlatform): Promise<void> {
   const { runtime, clusterId, workers, hostProxy } = topology;
   if (runtime === "hollow") return;
   await Promise.all(
@@ -83,5 +83,5 @@ async function removePodCgroups(platform: Platform, dataDir: string): Promise<vo
 }
 
 async function run(platform: Platform, [file = "", ...args]: readonly string[]): Promise<void> {
-  await tryCommand(file, args, { timeoutMs: 90_000 }, { platform });
+  await tryCommand(file, args, { timeoutMs: 90_000, platform });
 }

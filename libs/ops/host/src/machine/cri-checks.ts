@@ -1,8 +1,8 @@
 // A host's CRI runtime: whether it responds, and whether a new host should use it.
-import { hasWorker, type HostOutline } from "@triarch/host-files";
+import { hasWorker, type HostOutline } from "@triarch/host-files/internal";
 import { typedSettings, type Settings } from "@triarch/host-plan";
-import { findCniPluginDir, hasCommand, systemCriEndpoint } from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { findCniPluginDir, hasCommand, systemCriEndpoint } from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { advisory, check, type Check } from "./check.ts";
 import { checkPlugin, kubeletArgument } from "./worker-checks.ts";
 
@@ -32,7 +32,7 @@ export async function checkSandboxImage(host: HostOutline): Promise<readonly Che
 
 /** The runtime runs the plugins, from folders of its own. A warning, because pods with hostNetwork need none. */
 function checkRuntimePlugins(platform: Platform, pluginDirs: readonly string[]): Check {
-  const installedDir = findCniPluginDir(undefined, { platform });
+  const installedDir = findCniPluginDir({ platform });
   const remedy = `the runtime cannot give pods a network: set bin_dir to "${installedDir}" (from containerd 2.1 on, add it to bin_dirs) in the cni section of containerd's configuration, or add it to CRI-O's plugin_dirs, and restart the runtime`;
   return {
     ...advisory(checkPlugin(platform, pluginDirs, { plugin: "bridge", remedy })),
@@ -41,10 +41,7 @@ function checkRuntimePlugins(platform: Platform, pluginDirs: readonly string[]):
 }
 
 /** For a new host without --runtime: CRI if an endpoint is given, or if the machine has no Docker but a CRI runtime. */
-export async function withDetectedRuntime(
-  settings: Settings,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<Settings> {
+export async function withDetectedRuntime(settings: Settings, { platform }: WithPlatform): Promise<Settings> {
   if (settings.runtime !== undefined) return settings;
   if (typedSettings(settings).containerRuntimeEndpoint !== undefined) return { ...settings, runtime: "cri" };
   const hasDocker = platform.files.existsSync("/var/run/docker.sock") || (await hasCommand("dockerd", { platform }));

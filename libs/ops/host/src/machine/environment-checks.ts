@@ -1,10 +1,10 @@
 // What makes a host that starts correctly unreliable or exposed. All results are warnings.
 import { dirname, join } from "node:path";
 import { containsAddress } from "@triarch/apimachinery";
-import { hasWorker, hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files";
-import { tryCommand } from "@triarch/machine";
+import { hasWorker, hostPaths, managesNetwork, type HostOutline } from "@triarch/host-files/internal";
+import { tryCommand } from "@triarch/machine/internal";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { deviceOf } from "./address-candidates.ts";
 import { advisory, check, type Check } from "./check.ts";
 import { checkSandboxImage } from "./cri-checks.ts";
@@ -28,14 +28,17 @@ const syncSamplesMax = 30;
 const syncMeasurementMaxMs = 2_000;
 
 export function programRunner(platform: Platform): RunProgram {
-  return (program, args) => tryCommand(program, args, { env: { LC_ALL: "C" }, timeoutMs: 20_000 }, { platform });
+  return (program, args) => tryCommand(program, args, { env: { LC_ALL: "C" }, timeoutMs: 20_000, platform });
 }
 
 /** A host on a loopback address belongs to a cluster on one machine, to which none of this applies. */
 export async function checkSurroundings(
   host: HostOutline,
-  runProgram?: RunProgram,
-  { platform = systemPlatform, isNew = false }: OnPlatform & { readonly isNew?: boolean } = {},
+  {
+    platform,
+    runProgram,
+    isNew = false,
+  }: WithPlatform & { readonly runProgram?: RunProgram | undefined; readonly isNew?: boolean },
 ): Promise<readonly Check[]> {
   if (host.address.startsWith("127.") || host.address === "::1") return [];
   const run = runProgram ?? programRunner(platform);
@@ -71,8 +74,10 @@ async function checkTimeSync(run: RunProgram): Promise<readonly Check[]> {
 /** Measures appends on the file system of the store, or of the nearest folder above it that exists. */
 export async function checkDiskLatency(
   dataDir: string,
-  measure?: (folder: string) => Promise<readonly number[]>,
-  { platform = systemPlatform }: OnPlatform = {},
+  {
+    platform,
+    measure,
+  }: WithPlatform & { readonly measure?: ((folder: string) => Promise<readonly number[]>) | undefined },
 ): Promise<Check> {
   let folder = hostPaths(dataDir).store;
   while (!platform.files.existsSync(folder)) folder = dirname(folder);

@@ -1,9 +1,9 @@
 // The assumptions of node failover that a machine can check. A limit that is no fault passes, with a note.
-import { hasWorker, hostGuardName, nodeFailoverMs, type HostOutline } from "@triarch/host-files";
+import { hasWorker, hostGuardName, nodeFailoverMs, type HostOutline } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
-import { watchdogAttributes, watchdogName } from "@triarch/machine";
+import { watchdogAttributes, watchdogName } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
-import type { ProcessStatus } from "@triarch/supervisor";
+import type { ProcessStatus } from "@triarch/supervisor/internal";
 import { advisory, check, type Check } from "./check.ts";
 import { programRunner } from "./environment-checks.ts";
 import type { RunProgram } from "./firewall-checks.ts";

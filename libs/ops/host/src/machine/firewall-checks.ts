@@ -2,9 +2,15 @@
 import { isIPv6 } from "node:net";
 import { guardPort } from "@triarch/apimachinery";
 import { containsAddress } from "@triarch/apimachinery";
-import { hasWorker, managesNetwork, supervisorPort, type HostOutline, nodeFailoverMs } from "@triarch/host-files";
+import {
+  hasWorker,
+  managesNetwork,
+  supervisorPort,
+  type HostOutline,
+  nodeFailoverMs,
+} from "@triarch/host-files/internal";
 import { clusterNetworks, typedSettings } from "@triarch/host-plan";
-import type { CommandResult } from "@triarch/machine";
+import type { CommandResult } from "@triarch/machine/internal";
 import { advisory, check, type Check } from "./check.ts";
 
 /** Exit code 127 means that the program is not installed. */

@@ -1,7 +1,7 @@
 // Networks of this machine that lie in the cluster's ranges: a VPN, a LAN, or what an earlier cluster has left.
 import { containsAddress } from "@triarch/apimachinery";
 import { routeProtocol } from "@triarch/cni";
-import type { HostOutline } from "@triarch/host-files";
+import type { HostOutline } from "@triarch/host-files/internal";
 import { clusterNetworks, typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import type { RunProgram } from "./firewall-checks.ts";

@@ -1,6 +1,6 @@
 // Rules that stop the pods' traffic although kube-proxy accepts it. A packet must pass every table, and kube-proxy writes
 // only those of the `iptables` command.
-import { hasWorker, type HostOutline } from "@triarch/host-files";
+import { hasWorker, type HostOutline } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import type { RunProgram } from "./firewall-checks.ts";

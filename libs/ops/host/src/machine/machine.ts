@@ -1,6 +1,6 @@
 // What differs between the machine of `triarch up`, with many hosts, and that of a server or an agent, with one.
 import type { WorkerProvider } from "@triarch/cluster-controllers";
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import type {
   DesiredHost,
   GroupState,

@@ -1,6 +1,6 @@
 // What stands between this machine's own programs and the cluster: a firewall for outgoing traffic, or an HTTP proxy.
 import { containsAddress } from "@triarch/apimachinery";
-import type { HostOutline } from "@triarch/host-files";
+import type { HostOutline } from "@triarch/host-files/internal";
 import { setting, typedSettings } from "@triarch/host-plan";
 import { advisory, check, type Check } from "./check.ts";
 import { hostsPlaceholder, type RunProgram } from "./firewall-checks.ts";

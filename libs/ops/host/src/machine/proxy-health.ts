@@ -7,7 +7,7 @@ import {
   socketPath,
   SupervisorClient,
   type SupervisorPaths,
-} from "@triarch/supervisor";
+} from "@triarch/supervisor/internal";
 import { check, type Check } from "./check.ts";
 
 interface Failure {

@@ -1,7 +1,7 @@
 // Firewalls without a front end that we know, such as the rules that some cloud images ship. A table counts if it denies
 // whatever it has not accepted. Its accepting rules are read generously, so that a warning is rarely false.
 import { containsAddress } from "@triarch/apimachinery";
-import type { HostOutline } from "@triarch/host-files";
+import type { HostOutline } from "@triarch/host-files/internal";
 import { advisory, check, type Check } from "./check.ts";
 import { coversPort, hostsPlaceholder, inboundPorts, type RunProgram } from "./firewall-checks.ts";
 import { denyingNftTables } from "./nft-ruleset.ts";

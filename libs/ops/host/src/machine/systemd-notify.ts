@@ -1,9 +1,9 @@
 // Notifies systemd when the host is ready, and reports what it is waiting for until then.
 import { serialQueue } from "@triarch/base";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import { printable } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 /** Does nothing outside a unit. Node has no datagram sockets in the Unix domain, so it runs systemd-notify. */
 export class ServiceNotifier {
@@ -29,7 +29,7 @@ export class ServiceNotifier {
       if (this.#socket === undefined || (status === this.#status && !becomesReady)) return;
       const args = [`--status=${printable(status)}`, ...(becomesReady ? ["--ready"] : [])];
       const options = { env: { NOTIFY_SOCKET: this.#socket }, timeoutMs: 10_000 };
-      const { exitCode, stderr } = await tryCommand("systemd-notify", args, options, { platform: this.#platform });
+      const { exitCode, stderr } = await tryCommand("systemd-notify", args, { ...options, platform: this.#platform });
       if (exitCode !== 0) return this.#logger.warn({ exitCode }, `cannot notify systemd: ${stderr.trim()}`);
       this.#status = status;
       this.#isReady ||= isReady;

@@ -1,5 +1,5 @@
 // The systemd service whose main process this is, and why systemd is stopping it.
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 
 /** Undefined also for a process that a service has merely started, such as a shell's or a CI job's. */
@@ -31,5 +31,5 @@ export async function reasonForSignal(platform: Platform, unit: string): Promise
 }
 
 async function query(platform: Platform, ...args: string[]): Promise<string> {
-  return (await tryCommand("systemctl", args, { timeoutMs: 10_000 }, { platform })).stdout.trim();
+  return (await tryCommand("systemctl", args, { timeoutMs: 10_000, platform })).stdout.trim();
 }

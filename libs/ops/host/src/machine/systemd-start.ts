@@ -1,6 +1,6 @@
 // Starts a unit and follows it until it is ready or has failed.
-import { runCommand } from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { runCommand } from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 export type StartOutcome =
   { readonly kind: "ready" | "waiting"; readonly status: string } | { readonly kind: "failed" };
@@ -16,16 +16,14 @@ export interface StartOptions {
 const pollIntervalMs = 300;
 
 export function systemctlOn(platform: Platform): (...args: string[]) => Promise<string> {
-  return (...args) => runCommand("systemctl", args, { timeoutMs: 120_000 }, { platform });
+  return (...args) => runCommand("systemctl", args, { timeoutMs: 120_000, platform });
 }
-
-export const systemctl = systemctlOn(systemPlatform);
 
 /** After the timeout or an abort the unit keeps starting, and the outcome is `waiting`. */
 export async function startUnit(
   unit: string,
   options: StartOptions,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<StartOutcome> {
   const { timeoutMs, signal, say, systemctl: call = systemctlOn(platform) } = options;
   // A restart that does not block would show the previous run as active.

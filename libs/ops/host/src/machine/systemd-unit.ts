@@ -1,6 +1,6 @@
-import type { HostPaths } from "@triarch/host-files";
+import type { HostPaths } from "@triarch/host-files/internal";
 import type { HostRole } from "@triarch/host-plan";
-import type { UnitSpec } from "@triarch/supervisor";
+import type { UnitSpec } from "@triarch/supervisor/internal";
 
 export const systemUnitDir = "/etc/systemd/system";
 export const unitEnvironmentFile = "/etc/default/triarch";

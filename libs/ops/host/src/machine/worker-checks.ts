@@ -1,7 +1,7 @@
 // The programs that a host needs for pods and Services, and its container engine.
 import { join } from "node:path";
 import { parsePluginDirs } from "@triarch/cni";
-import { hasWorker, type HostOutline } from "@triarch/host-files";
+import { hasWorker, type HostOutline } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import {
   dockerClient,
@@ -10,8 +10,8 @@ import {
   missingPackages,
   workerPackages,
   type SystemPackage,
-} from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+} from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { advisory, check, type Check } from "./check.ts";
 import type { RunProgram } from "./firewall-checks.ts";
 
@@ -76,10 +76,10 @@ export function kubeletArgument({ settings }: HostOutline, name: string): string
 }
 
 /** An engine elsewhere is not contacted. */
-export async function checkDockerEngine(
-  engine?: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<Check> {
+export async function checkDockerEngine({
+  platform,
+  engine,
+}: WithPlatform & { readonly engine?: string | undefined }): Promise<Check> {
   const dockerHost = engine ?? platform.process.env["DOCKER_HOST"] ?? "";
   if (dockerHost !== "" && !dockerHost.startsWith("unix://"))
     return check("Docker Engine", false, "DOCKER_HOST names a remote engine", "unset DOCKER_HOST");

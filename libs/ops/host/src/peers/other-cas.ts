@@ -1,7 +1,7 @@
 // Explains why a server and the cluster do not accept each other. The response is not authenticated, so it only selects a
 // message, and nothing in it is trusted or stored.
 import type { ClusterInfo } from "@triarch/enrollment";
-import { publicKeyPin, splitCertificates } from "@triarch/pki";
+import { publicKeyPin, splitCertificates } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 
@@ -17,13 +17,7 @@ export async function serverWithOtherCas(
 
 /** @returns undefined if the server has no quorum */
 async function sharesCas(platform: Platform, apiUrl: string, caPem: string): Promise<boolean | undefined> {
-  const info = await callServer<ClusterInfo>(
-    { apiUrl, caPem },
-    "info",
-    undefined,
-    { rejectUnauthorized: false },
-    { platform },
-  );
+  const info = await callServer<ClusterInfo>({ apiUrl, caPem }, "info", { rejectUnauthorized: false, platform });
   return info.servers.length === 0 ? undefined : trustsIssuer(info.caPem, caPem);
 }
 

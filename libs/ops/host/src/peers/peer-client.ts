@@ -1,8 +1,8 @@
 // Requests to a server's supervisor port with a client certificate: that of an administrator, a server or a kubelet.
-import type { ClientTls } from "@triarch/host-files";
+import type { ClientTls } from "@triarch/host-files/internal";
 import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
 import type { HostStatus } from "@triarch/objects";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
 
@@ -47,18 +47,13 @@ export function callPeer<T>(
   tls: ClientTls,
   action: string,
   body: object,
-  timeoutMs = peerTimeoutMs,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, timeoutMs = peerTimeoutMs }: WithPlatform & { readonly timeoutMs?: number | undefined },
 ): Promise<T> {
-  return callServer<T>(
-    { apiUrl, caPem: tls.caPem },
-    action,
+  return callServer<T>({ apiUrl, caPem: tls.caPem }, action, {
     body,
-    {
-      cert: tls.certificatePem,
-      key: tls.keyPem,
-      timeoutMs,
-    },
-    { platform },
-  );
+    cert: tls.certificatePem,
+    key: tls.keyPem,
+    timeoutMs,
+    platform,
+  });
 }

@@ -2,7 +2,7 @@
 // far more than the request that follows it.
 import type { Agent } from "node:https";
 import { isDeepStrictEqual } from "node:util";
-import type { ClientTls } from "@triarch/host-files";
+import type { ClientTls } from "@triarch/host-files/internal";
 import { isCode } from "@triarch/operation";
 import { perPlatform, type Platform } from "@triarch/platform";
 import { callServer, checkIsServer, Unavailable } from "../join/join-client.ts";
@@ -39,13 +39,13 @@ export async function pollPeer<T>(
     timeoutMs: peerTimeoutMs,
   };
   try {
-    return await callServer<T>({ apiUrl, caPem: tls.caPem }, action, body, options, { platform });
+    return await callServer<T>({ apiUrl, caPem: tls.caPem }, action, { body, ...options, platform });
   } catch (error) {
     connectionsOf(platform).delete(apiUrl);
     for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
     const wasClosed =
       error instanceof Unavailable && (isCode(error.cause, "ECONNRESET") || isCode(error.cause, "EPIPE"));
-    if (isReused && wasClosed) return callPeer<T>(apiUrl, tls, action, body, undefined, { platform });
+    if (isReused && wasClosed) return callPeer<T>(apiUrl, tls, action, body, { platform });
     throw error;
   }
 }

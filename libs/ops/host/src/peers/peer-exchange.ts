@@ -1,7 +1,7 @@
 // Hosts exchange their identities and addresses without a quorum. A server calls all others; an agent calls one in
 // turn.
 import type { ClusterInfo } from "@triarch/enrollment";
-import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/host-files";
+import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/host-files/internal";
 import {
   compareIncarnations,
   firstIncarnation,
@@ -17,7 +17,7 @@ import {
 import { hostStatusOf } from "@triarch/objects";
 import { hasFailed } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { callServer, isCertificateFailure } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
@@ -152,7 +152,7 @@ export class PeerExchange {
     urls: readonly string[],
   ): Promise<readonly Contact[]> {
     const isServer = desired.role === "server";
-    const tls = await readTls(this.#options.paths, isServer ? "admin" : `${desired.name}-kubelet`, undefined, {
+    const tls = await readTls(this.#options.paths, isServer ? "admin" : `${desired.name}-kubelet`, {
       platform: this.#platform,
     });
     const incarnation = await this.signedIncarnation();
@@ -202,7 +202,7 @@ export class PeerExchange {
     const response =
       desired.role === "server"
         ? pollPeer<PeersResponse>(this.#platform, { apiUrl, tls }, "peers", request)
-        : callPeer<PeersResponse>(apiUrl, tls, "peers", request, undefined, { platform: this.#platform });
+        : callPeer<PeersResponse>(apiUrl, tls, "peers", request, { platform: this.#platform });
     try {
       const { report, orders, target, trust, historyMark, revoked = trust?.revoked } = await response;
       this.#historyMark = historyMark ?? this.#historyMark;
@@ -212,9 +212,7 @@ export class PeerExchange {
       return releasedPeer(
         desired,
         apiUrl,
-        await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info", undefined, undefined, {
-          platform: this.#platform,
-        }),
+        await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info", { platform: this.#platform }),
       );
     }
   }

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { isListening } from "@triarch/host-files";
+import { isListening } from "@triarch/host-files/internal";
 import { hostPort } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { HttpFailure } from "@triarch/supervisor/internal";
 
 export interface Probe {
   /** `download` fetches `downloadPath`, whose packets are as large as the path's MTU claims to allow. */
@@ -41,10 +41,7 @@ function isProbe(value: unknown): value is Probe {
   return (kind === "connect" || kind === "download") && isAddress && isPort;
 }
 
-export async function runProbes(
-  probes: readonly Probe[],
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<ProbesResponse> {
+export async function runProbes(probes: readonly Probe[], { platform }: WithPlatform): Promise<ProbesResponse> {
   const results = probes.map(({ kind, host, port }) =>
     kind === "connect"
       ? isListening(new URL(`https://${hostPort(host, port)}`), { platform })

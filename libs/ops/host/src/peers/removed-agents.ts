@@ -1,7 +1,7 @@
 // Whether the agent that calls a server's port has been removed. Agents call every few seconds, so verdicts are cached.
-import { isCertificateRevoked, type CertificateHost } from "@triarch/auth";
+import { isCertificateRevoked, type CertificateHost } from "@triarch/auth/internal";
 import { HostRegistry } from "@triarch/enrollment";
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 
 const verdictLifetimeMs = 5_000;

@@ -1,7 +1,7 @@
 // GET /v1/virtual-ip on a server's supervisor port. It needs neither a quorum nor a client certificate.
 import type { VirtualIpReport } from "@triarch/host-plan";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
-import type { JsonRequest } from "@triarch/supervisor";
+import type { WithPlatform } from "@triarch/platform";
+import type { JsonRequest } from "@triarch/supervisor/internal";
 import { callServer } from "../join/join-client.ts";
 
 /** A client that accepts this type gets a stream of responses, one on each line. A server of 0.4.0 sends a single one. */
@@ -21,7 +21,7 @@ export interface VirtualIpResponse {
 export function probeVirtualIp(
   server: { readonly apiUrl: string; readonly caPem: string },
   options: JsonRequest,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<VirtualIpResponse> {
-  return callServer<VirtualIpResponse>(server, "virtual-ip", undefined, options, { platform });
+  return callServer<VirtualIpResponse>(server, "virtual-ip", { ...options, platform });
 }

@@ -1,5 +1,5 @@
 // Turns the cluster's settings into this host's: fetches their files, validates the result, and puts it on trial.
-import { digestOf, mergeSettings, type SharedFiles } from "@triarch/host-files";
+import { digestOf, mergeSettings, type SharedFiles } from "@triarch/host-files/internal";
 import {
   appliesTo,
   differingSettings,

@@ -1,10 +1,10 @@
 // Observes and renews a machine's certificates, and the files that embed them.
 import { createHash, createPublicKey } from "node:crypto";
 import { join } from "node:path";
-import { caNames, identitiesOf, type Identity } from "@triarch/host-files";
+import { caNames, identitiesOf, type Identity } from "@triarch/host-files/internal";
 import type { CredentialPeriod } from "@triarch/host-plan";
 import { OperationError } from "@triarch/operation";
-import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki";
+import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import type { Machine } from "../machine/machine.ts";
 

@@ -1,9 +1,9 @@
 // Carries out one action of a plan.
 import { assertDefined, assertNever } from "@triarch/base";
-import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/host-files";
+import { localVirtualIpError, setStoreAside, writeStoreTag, type SharedFiles } from "@triarch/host-files/internal";
 import type { DesiredHost, HostAction } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { Machine } from "../machine/machine.ts";
 import { adoptedSettings, settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";

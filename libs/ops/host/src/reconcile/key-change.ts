@@ -8,7 +8,7 @@ import {
   type EncryptionConfiguration,
   type KmsSeeds,
 } from "@triarch/encryption";
-import type { SharedFiles } from "@triarch/host-files";
+import type { SharedFiles } from "@triarch/host-files/internal";
 import { typedSettings, type SharedSettings } from "@triarch/host-plan";
 import { messageOf, usageError } from "@triarch/operation";
 

@@ -1,6 +1,6 @@
-import { serverClient } from "@triarch/access";
+import { serverClient } from "@triarch/access/internal";
 import { utf8Text } from "@triarch/base";
-import type { Topology } from "@triarch/host-files";
+import type { Topology } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 

@@ -1,8 +1,8 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
-import { isApiReady, ifExists, serverClient } from "@triarch/access";
+import { isApiReady, ifExists, serverClient } from "@triarch/access/internal";
 import { networkNotReadyMessage, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
-import { observeStore } from "@triarch/host-files";
+import { resourceRefs } from "@triarch/client/internal";
+import { observeStore } from "@triarch/host-files/internal";
 import {
   expectedStoreId,
   isStarted,

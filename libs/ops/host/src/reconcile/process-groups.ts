@@ -1,8 +1,14 @@
 // Compares the supervisor's processes with those that the topology describes, and makes them match.
-import { writeIfChanged, type HostProcess } from "@triarch/host-files";
+import { writeIfChanged, type HostProcess } from "@triarch/host-files/internal";
 import type { GroupState } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import { isCrashLooping, stopOrder, type ManagedProcess, type ProcessSpec, type Supervisor } from "@triarch/supervisor";
+import {
+  isCrashLooping,
+  stopOrder,
+  type ManagedProcess,
+  type ProcessSpec,
+  type Supervisor,
+} from "@triarch/supervisor/internal";
 import { isProxy, readinessFailures } from "../machine/proxy-health.ts";
 
 type SupervisedGroup = ProcessSpec["group"];

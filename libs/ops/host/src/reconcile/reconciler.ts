@@ -1,7 +1,7 @@
 // The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
 import { assert, serialQueue } from "@triarch/base";
 import type { ClusterObjects } from "@triarch/cluster-controllers";
-import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files";
+import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files/internal";
 import {
   planHost,
   type CredentialPeriod,
@@ -13,10 +13,10 @@ import {
   type Keyring,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import type { LedgerEntry } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import type { Supervisor } from "@triarch/supervisor";
-import { forwardingLogger, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
+import type { LedgerEntry } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import type { Supervisor } from "@triarch/supervisor/internal";
+import { forwardingLogger, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -75,7 +75,7 @@ export class Reconciler {
   #period: Promise<CredentialPeriod | undefined> | undefined;
   #wake = new AbortController();
 
-  constructor(options: ReconcilerOptions, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(options: ReconcilerOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     const { machine, supervisor, processes, objects } = options;
     this.#options = options;

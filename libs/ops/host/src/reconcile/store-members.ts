@@ -1,7 +1,7 @@
 // Reads and changes the store's members through the etcd ports. Agents never load this module.
-import { MemberAccess } from "@triarch/access";
-import type { EtcdClient } from "@triarch/etcd-grpc";
-import { etcdTls, type Topology } from "@triarch/host-files";
+import { MemberAccess } from "@triarch/access/internal";
+import type { EtcdClient } from "@triarch/etcd-grpc/internal";
+import { etcdTls, type Topology } from "@triarch/host-files/internal";
 import { addressOf, hostPort, typedSettings, type HostAction, type Quorum } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
 import { perPlatform, type Platform } from "@triarch/platform";

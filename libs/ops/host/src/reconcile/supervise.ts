@@ -1,5 +1,5 @@
 // Joins a supervisor, which knows only processes, to the reconciler of a machine.
-import { releaseLease } from "@triarch/access";
+import { releaseLease } from "@triarch/access/internal";
 import { ClusterObjects, systemPorts } from "@triarch/cluster-controllers";
 import {
   certificateStates,
@@ -8,12 +8,12 @@ import {
   SharedFiles,
   type HostProcess,
   type Topology,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { mayRunMaster, typedSettings } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
-import { loggerOf, type LoggerOrSay } from "@triarch/telemetry";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor/internal";
+import { loggerOf, type LoggerOrSay } from "@triarch/telemetry/internal";
 import type { Machine } from "../machine/machine.ts";
 import { Reconciler } from "./reconciler.ts";
 
@@ -35,7 +35,7 @@ export interface Supervised {
 }
 
 /** Starts nothing. */
-export function supervise(options: SuperviseOptions, { platform = systemPlatform }: OnPlatform = {}): Supervised {
+export function supervise(options: SuperviseOptions, { platform }: WithPlatform): Supervised {
   const logger = loggerOf(options);
   const { machine, mastersOnly = false, requests, aroundMasterStop, lasting } = options;
   const supervisor: Supervisor = new Supervisor(

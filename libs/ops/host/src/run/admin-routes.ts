@@ -2,14 +2,14 @@
 import type { IncomingMessage } from "node:http";
 import { isAbsolute } from "node:path";
 import type { TLSSocket } from "node:tls";
-import type { AccessGrant } from "@triarch/access";
-import { listDirectory } from "@triarch/archive";
-import { requireKeyPair } from "@triarch/host-files";
+import type { AccessGrant } from "@triarch/access/internal";
+import { listDirectory } from "@triarch/archive/internal";
+import { requireKeyPair } from "@triarch/host-files/internal";
 import { settingList } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
-import { dayMs, parseCsr, signCsr } from "@triarch/pki";
+import { dayMs, parseCsr, signCsr } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure, readJson } from "@triarch/supervisor";
+import { HttpFailure, readJson } from "@triarch/supervisor/internal";
 import type { PortRoutesOptions } from "./port-routes.ts";
 import { callerFields, callerOf, requireAdministrator } from "./supervisor-port.ts";
 

@@ -1,8 +1,8 @@
 // Agents outlive a revert of all servers, so each keeps a mark of the store's history and presents it with its next call.
 // A mark can make every client relist, so it is signed: a node cannot invent one. Agents never load this module.
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { requireKeyPair } from "@triarch/host-files";
-import type { Logger } from "@triarch/telemetry";
+import { requireKeyPair } from "@triarch/host-files/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { exchangeHistoryMark } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 

@@ -1,9 +1,9 @@
 // Verifies the address that a server gives its clients. While the virtual IP has not responded, as after a rebuild or a
 // move into another subnet, kubeconfigs and join commands name the server's own address. A failover changes nothing here.
-import { serverClient } from "@triarch/access";
-import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
+import { serverClient } from "@triarch/access/internal";
+import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files/internal";
 import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import type { InstalledHost } from "./installed-host.ts";

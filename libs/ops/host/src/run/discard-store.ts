@@ -1,7 +1,7 @@
 // The fault of the drill `member-replace`: a server deletes its store. Its reconciler then rejoins as after a lost disk.
-import { setStoreAside } from "@triarch/host-files";
+import { setStoreAside } from "@triarch/host-files/internal";
 import { discardObstacle, expectedStoreId, serverFacts, turnHolder } from "@triarch/host-plan";
-import { HttpFailure } from "@triarch/supervisor";
+import { HttpFailure } from "@triarch/supervisor/internal";
 import { readQuorum } from "../reconcile/store-members.ts";
 import type { PortRoutesOptions } from "./port-routes.ts";
 

@@ -15,12 +15,12 @@ import {
   type HostOutline,
   type HostPaths,
   type HostSpec,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { isList, settingList, settingNames, settingTable, typedSettings, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
-import { writePrivateFile } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor";
+import { writePrivateFile } from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { SupervisorClient } from "@triarch/supervisor/internal";
 import { requireAdvertisedServer } from "../join/advertised-servers.ts";
 import { callServer, contactTimeoutMs, discoverCa, whenAvailable } from "../join/join-client.ts";
 import { requirePassed } from "../machine/check.ts";
@@ -39,12 +39,12 @@ import type { HostContext } from "./run-host.ts";
 export async function enrollHost(
   options: HostOptions,
   context: HostContext,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<InstalledHost> {
   const directory = await requireDataDirectory(options.dataDir, [options.role, "empty"], { platform });
   const paths = hostPaths(options.dataDir);
   if (directory.kind !== "empty")
-    return reopen(new InstalledHost(paths, directory.spec, options.joinUrl, { platform }), options, context);
+    return reopen(new InstalledHost(paths, directory.spec, { joinUrl: options.joinUrl, platform }), options, context);
   const settings = await withDetectedRuntime(options.settings, { platform });
   if (options.joinUrl !== undefined)
     return joinCluster(platform, paths, options.joinUrl, { ...options, settings }, context);
@@ -60,13 +60,13 @@ export async function enrollHost(
   const clusterId = platform.random.bytes(3).toString("hex");
   const spec = asFirstServer({ formatVersion: 1, ...outline, clusterId }, clusterId, "new");
   await writeHostSpec(paths, spec, { platform });
-  return new InstalledHost(paths, spec, undefined, { platform });
+  return new InstalledHost(paths, spec, { platform });
 }
 
 /** The name and address of a new host, given or detected. */
 export async function outlineOf(
   { role, settings }: Pick<HostOptions, "role" | "settings">,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<HostOutline> {
   const name = nameOf(platform, settings);
   return { role, name, address: givenAddress(settings) ?? (await detectAddress(platform)), settings };
@@ -91,7 +91,7 @@ async function preflight(
   ];
   requirePassed(checks);
   if (!platform.files.existsSync(paths.spec))
-    checks.push(...(await checkSurroundings(outline, undefined, { platform, isNew: true })));
+    checks.push(...(await checkSurroundings(outline, { platform, isNew: true })));
   for (const { name, result, detail, remedy } of checks)
     if (result === "warning") logger.warn({ check: name, remedy }, `${detail}; ${remedy}`);
 }
@@ -113,7 +113,7 @@ async function joinCluster(
   const patience = { ...context, timeoutMs: contactTimeoutMs };
   const server = {
     apiUrl,
-    caPem: await whenAvailable(platform, patience, () => discoverCa(apiUrl, token.caPin, undefined, { platform })),
+    caPem: await whenAvailable(platform, patience, () => discoverCa(apiUrl, token.caPin, { platform })),
   };
   const address = givenAddress(options.settings) ?? (await joiningAddress(platform, apiUrl));
   const secret = platform.random.bytes(32).toString("hex");
@@ -128,7 +128,7 @@ async function joinCluster(
     token: token.bootstrap.token,
   };
   const response = await whenAvailable(platform, patience, () =>
-    callServer<JoinResponse>(server, "join", request, undefined, { platform }),
+    callServer<JoinResponse>(server, "join", { body: request, platform }),
   );
   try {
     const own = Object.entries(options.settings).filter(([key]) =>
@@ -153,15 +153,15 @@ async function joinCluster(
       staysLearner: typedSettings(settings).standby || undefined,
     };
     await writeHostSpec(paths, spec, { platform });
-    const host = new InstalledHost(paths, spec, apiUrl, { platform });
+    const host = new InstalledHost(paths, spec, { joinUrl: apiUrl, platform });
     const files = await storeFiles(platform, paths, response);
     // A rollout may be under way. What the cluster changes after this response is then applied like on any other host.
     const shared = await new SharedFiles(paths.pki, { platform }).shared({ ...response.settings, ...files });
     await host.update({ settings: { ...files, ...settings }, sharedSettings: { shared } });
-    await writePrivateFile(paths.secret, secret, undefined, { platform }); // Last: it marks the files as complete.
+    await writePrivateFile(paths.secret, secret, { platform }); // Last: it marks the files as complete.
     return host;
   } catch (error) {
-    await callServer(server, "abort", { name, secret }, undefined, { platform }).catch(() => undefined); // The reservation also expires.
+    await callServer(server, "abort", { body: { name, secret }, platform }).catch(() => undefined); // The reservation also expires.
     throw error;
   }
 }
@@ -179,15 +179,14 @@ async function requireSameKeys(platform: Platform, given: Settings, { files }: J
 /** @returns the settings that name the copied files */
 async function storeFiles(platform: Platform, paths: HostPaths, { pki, files }: JoinResponse): Promise<Settings> {
   for (const [name, content] of Object.entries(pki))
-    await writePrivateFile(join(paths.pki, basename(name)), content, undefined, { platform });
+    await writePrivateFile(join(paths.pki, basename(name)), content, { platform });
   const settings: Record<string, string | readonly string[]> = {};
   for (const name of settingNames.filter((key) => key in files)) {
     const copies = (files[name] ?? []).map((content, i) => ({
       content,
       file: join(paths.pki, isList(name) ? `${name}-${i}` : name),
     }));
-    for (const { file, content } of copies)
-      await writePrivateFile(file, Buffer.from(content, "base64"), undefined, { platform });
+    for (const { file, content } of copies) await writePrivateFile(file, Buffer.from(content, "base64"), { platform });
     settings[name] = isList(name) ? copies.map(({ file }) => file) : join(paths.pki, name);
   }
   return settings;

@@ -1,8 +1,8 @@
 // Loaded only on a host that allows faults.
 import { messageOf } from "@triarch/base";
-import { isLoopback } from "@triarch/host-files";
-import { remoteFaultHandler, removeLeftRules, type SupervisorPaths } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { isLoopback } from "@triarch/host-files/internal";
+import { remoteFaultHandler, removeLeftRules, type SupervisorPaths } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { FaultHandler } from "./port-routes.ts";
 
 /** A host on a loopback address shares its network, and the rules there may be another host's. */

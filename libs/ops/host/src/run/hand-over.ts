@@ -1,8 +1,8 @@
 // A server that leads the store hands over as soon as the machine begins to shut down, before its pods have stopped.
-import { MemberAccess, openCluster } from "@triarch/access";
+import { MemberAccess, openCluster } from "@triarch/access/internal";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 export async function handOverLeadership(
   platform: Platform,

@@ -1,5 +1,5 @@
 // What the flags of a start say about a host's address.
-import type { HostSpec } from "@triarch/host-files";
+import type { HostSpec } from "@triarch/host-files/internal";
 import { setting, typedSettings, type Settings } from "@triarch/host-plan";
 import { usageError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";

@@ -7,11 +7,11 @@ import {
   type HostPaths,
   type HostProcess,
   type HostSpec,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { compareVersions, guardOutlives, type SupervisorEnding } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import { LastingProcess } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { LastingProcess } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { isOwnAddress } from "../machine/checks.ts";
 import { hasMachineNetwork, ownService, reasonForSignal } from "../machine/systemd-service.ts";
 import { guardUnit } from "../machine/systemd-unit.ts";

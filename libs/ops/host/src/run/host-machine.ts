@@ -1,8 +1,8 @@
 // Presents a server or an agent to the reconciler.
-import { readTls, withHostChange } from "@triarch/host-files";
+import { readTls, withHostChange } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { checkAccidentalMove } from "../machine/accidental-move.ts";
 import { deviceOf, successorOf } from "../machine/address-candidates.ts";
 import { isOwnAddress, readNetworkState } from "../machine/checks.ts";
@@ -77,14 +77,14 @@ async function observeAddress({ platform, spec }: InstalledHost) {
 
 /** @throws OperationError "notFound" if every server responds and none has it */
 async function fetchFile({ platform, paths, spec }: InstalledHost, digest: string): Promise<Uint8Array> {
-  const tls = await readTls(paths, "admin", undefined, { platform });
+  const tls = await readTls(paths, "admin", { platform });
   let failure: unknown = new OperationError("notFound", `no server has the file ${digest}`, {
     remedy: "set it with `triarch config set`",
   });
   for (const { apiUrl } of spec.servers) {
     try {
       return Buffer.from(
-        (await callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, undefined, { platform })).content ?? "",
+        (await callPeer<FilesMessage>(apiUrl, tls, "files", { digest }, { platform })).content ?? "",
         "base64",
       );
     } catch (error) {

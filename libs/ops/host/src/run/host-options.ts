@@ -1,12 +1,12 @@
 // The input of `server` and `agent`. Flags override the configuration file, which overrides stored settings.
 import { dirname, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
-import { ConfigFileError, readYamlFile } from "@triarch/config-file";
+import { ConfigFileError, readYamlFile } from "@triarch/config-file/internal";
 import { parseJoinToken, type JoinToken } from "@triarch/enrollment";
-import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/host-files";
+import { defaultHostDataDir, parseSettings, settingsFromFlags } from "@triarch/host-files/internal";
 import { settingNames, settingsOf, settingTable, type HostRole, type Settings } from "@triarch/host-plan";
 import { messageOf, OperationError, usageError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** Commander's options; the settings are further properties. */
 export interface HostFlags {
@@ -34,12 +34,9 @@ export interface HostOptions {
 export type ConfigFile = Readonly<Record<string, unknown>>;
 
 /** Every scalar becomes the text that a flag would have. Null is the empty text, which selects the default. */
-export async function readConfigFile(
-  file: string | undefined,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<ConfigFile> {
+export async function readConfigFile(file: string | undefined, { platform }: WithPlatform): Promise<ConfigFile> {
   if (file === undefined) return {};
-  const document = await readYamlFile(file, { scalarsAsTyped: true, keepNulls: true }, { platform }).catch(
+  const document = await readYamlFile(file, { scalarsAsTyped: true, keepNulls: true, platform }).catch(
     (cause: unknown) => {
       if (!(cause instanceof ConfigFileError)) throw cause;
       throw new OperationError(cause.failure.code === "unreadable" ? "unreadable" : "usage", cause.message, { cause });
@@ -69,7 +66,7 @@ export function hostOptions(
   role: HostRole,
   flags: HostFlags,
   config: ConfigFile,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): HostOptions {
   const source = { names: settingsOf(role), prefix: `${flags.config}: `, folder: dirname(flags.config ?? ".") };
   const startKeys = ["data-dir", "join", "token", "token-file", ...(role === "server" ? ["cluster-init"] : [])];

@@ -19,10 +19,17 @@ import {
   type HostPaths,
   type HostSpec,
   type Topology,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import { emptyKeyring, type DesiredHost, type ServerEndpoint } from "@triarch/host-plan";
-import { certificateInfo, createCsr, keyPairPaths, publicKeyPin, readOptionalFile, writeKeyPair } from "@triarch/pki";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import {
+  certificateInfo,
+  createCsr,
+  keyPairPaths,
+  publicKeyPin,
+  readOptionalFile,
+  writeKeyPair,
+} from "@triarch/pki/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { callServer, discoverCa, firstAvailable, isCertificateFailure, Unavailable } from "../join/join-client.ts";
 import { isOwnAddress } from "../machine/checks.ts";
 
@@ -39,7 +46,11 @@ export class InstalledHost {
   #topology: Topology | undefined;
   #lastResponder: string | undefined;
 
-  constructor(paths: HostPaths, spec: HostSpec, joinUrl?: string, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(
+    paths: HostPaths,
+    spec: HostSpec,
+    { platform, joinUrl }: WithPlatform & { readonly joinUrl?: string | undefined },
+  ) {
     this.platform = platform;
     this.paths = paths;
     this.#spec = spec;
@@ -97,16 +108,14 @@ export class InstalledHost {
       action === "sign" && (addressHistory?.moves ?? 0) > 0 && (await isOwnAddress(this.platform, address));
     const options = hasMoved ? { localAddress: address } : {};
     return this.#atAnyServer((server) =>
-      callServer<T>(server, action, { ...body, ...credentials }, options, { platform: this.platform }),
+      callServer<T>(server, action, { body: { ...body, ...credentials }, ...options, platform: this.platform }),
     );
   }
 
   /** The current servers, from one that has a quorum. */
   fetchServers(): Promise<readonly ServerEndpoint[]> {
     return this.#atAnyServer(async (server) => {
-      const { servers } = await callServer<ClusterInfo>(server, "info", undefined, undefined, {
-        platform: this.platform,
-      });
+      const { servers } = await callServer<ClusterInfo>(server, "info", { platform: this.platform });
       if (servers.length === 0) throw new Unavailable(`${server.apiUrl} has no quorum`);
       return servers;
     });
@@ -133,7 +142,7 @@ export class InstalledHost {
       await this.platform.files.access(join(this.paths.pki, "sa.key"));
     }
     await this.#encryptNewCluster();
-    await ensureCredentials(this.topology, this.platform.clock.nowMs(), { force }, { platform: this.platform });
+    await ensureCredentials(this.topology, this.platform.clock.nowMs(), { force, platform: this.platform });
   }
 
   /** The first server of a new cluster creates a key for Secrets before it creates anything else. */
@@ -175,7 +184,7 @@ export class InstalledHost {
       const { notBeforeMs, notAfterMs } = certificateInfo(caPem);
       const isValid = notBeforeMs <= this.platform.clock.nowMs() && this.platform.clock.nowMs() < notAfterMs;
       const discovering = async (): Promise<T> =>
-        call({ apiUrl, caPem: await discoverCa(apiUrl, publicKeyPin(caPem), undefined, { platform: this.platform }) });
+        call({ apiUrl, caPem: await discoverCa(apiUrl, publicKeyPin(caPem), { platform: this.platform }) });
       // After a rotation that this host has missed, TLS may not accept the chain to the new CA.
       const result = await (isValid
         ? call({ apiUrl, caPem }).catch((error: unknown) => {

@@ -1,8 +1,8 @@
 // The routes of a server's port that deal with keys and with the ledger of certificates. None needs a quorum.
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { ageEncrypter } from "@triarch/backup";
-import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/host-files";
+import { ageEncrypter } from "@triarch/backup/internal";
+import { isRecoveryKey, readKeyring, requireKeyPair, writeKeyring } from "@triarch/host-files/internal";
 import { withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
 import { messageOf } from "@triarch/operation";
 import {
@@ -16,8 +16,8 @@ import {
   revokedSerials,
   signCsr,
   type LedgerEntry,
-} from "@triarch/pki";
-import { HttpFailure, readJson } from "@triarch/supervisor";
+} from "@triarch/pki/internal";
+import { HttpFailure, readJson } from "@triarch/supervisor/internal";
 import { readRevoked, revokedDigest } from "../keys/revoked-list.ts";
 import type { AgentReceipt } from "../peers/agent-receipts.ts";
 import type { PortRoutesOptions } from "./port-routes.ts";

@@ -1,7 +1,7 @@
 // What the supervisor's port serves: the join protocol, the exchange between hosts, shared files and faults.
 import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
-import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth";
+import { hostOfCertificate, isCertificateRevoked, nodeNameOf } from "@triarch/auth/internal";
 import { serialQueue } from "@triarch/base";
 import {
   protocolVersion,
@@ -10,7 +10,7 @@ import {
   type JoinRequest,
   type JoinResponse,
 } from "@triarch/enrollment";
-import { readKeyring, sharedFileBytesMax } from "@triarch/host-files";
+import { readKeyring, sharedFileBytesMax } from "@triarch/host-files/internal";
 import {
   compareIncarnations,
   expectedStoreId,
@@ -20,8 +20,8 @@ import {
   type HostReport,
   type ServerEndpoint,
 } from "@triarch/host-plan";
-import { HttpFailure, readJson } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { HttpFailure, readJson } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { readRevoked } from "../keys/revoked-list.ts";
 import type { AgentMarks } from "./agent-marks.ts";
 import type { AgentReceipts } from "../peers/agent-receipts.ts";

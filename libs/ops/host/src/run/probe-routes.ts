@@ -1,7 +1,7 @@
 // POST /v1/probes: this server's part of `triarch doctor --cluster`. It needs no quorum.
 import type { IncomingMessage } from "node:http";
 import type { Platform } from "@triarch/platform";
-import { readJson } from "@triarch/supervisor";
+import { readJson } from "@triarch/supervisor/internal";
 import { parseProbes, runProbes, type ProbesResponse } from "../peers/probes.ts";
 import { requireAdministrator } from "./supervisor-port.ts";
 

@@ -9,7 +9,7 @@ import {
   readKeyring,
   writeKeyring,
   type HostSpec,
-} from "@triarch/host-files";
+} from "@triarch/host-files/internal";
 import {
   emptyKeyring,
   isEmptyKeyring,
@@ -19,7 +19,7 @@ import {
   type ServerEndpoint,
 } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/operation";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
 import { callServer, contactTimeoutMs, discoverCa, firstAvailable, whenAvailable } from "../join/join-client.ts";
 import { serverWithOtherCas } from "../peers/other-cas.ts";
 import type { HostOptions } from "./host-options.ts";
@@ -70,12 +70,12 @@ function withoutMember({ settings }: HostSpec, servers: readonly ServerEndpoint[
 async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken): Promise<JoinResponse> {
   const { paths, spec } = host;
   const { role, name, address, settings } = spec;
-  const server = { apiUrl, caPem: await discoverCa(apiUrl, token.caPin, undefined, { platform: host.platform }) };
+  const server = { apiUrl, caPem: await discoverCa(apiUrl, token.caPin, { platform: host.platform }) };
   // The first server has no secret yet. It is stored before the request, so that the request can be repeated.
   const secret =
     (await readOptionalFile(paths.secret, { platform: host.platform })) ??
     host.platform.random.bytes(32).toString("hex");
-  await writePrivateFile(paths.secret, secret, undefined, { platform: host.platform });
+  await writePrivateFile(paths.secret, secret, { platform: host.platform });
   const apiNames = typedSettings(settings).tlsSan;
   const request: JoinRequest = {
     role,
@@ -86,9 +86,9 @@ async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken
     keyringVersion: 1,
     token: token.bootstrap.token,
   };
-  const response = await callServer<JoinResponse>(server, "join", request, undefined, { platform: host.platform });
+  const response = await callServer<JoinResponse>(server, "join", { body: request, platform: host.platform });
   if ([spec.clusterId, spec.incarnation?.clusterId].includes(response.clusterId)) return response;
-  await callServer(server, "abort", { name, secret }, undefined, { platform: host.platform }).catch(() => undefined); // The reservation also expires.
+  await callServer(server, "abort", { body: { name, secret }, platform: host.platform }).catch(() => undefined); // The reservation also expires.
   throw new OperationError("wrongCluster", `${apiUrl} belongs to another cluster than ${name}`, {
     remedy: `to move there, erase this server and its volumes with \`triarch down --data-dir ${paths.root} --delete-data\`, and join without --rejoin`,
   });
@@ -110,7 +110,7 @@ async function takeKeys(host: InstalledHost, admission: JoinResponse, { logger }
     ? host.platform.files.rm(join(pki, keyringName), { force: true })
     : writeKeyring(pki, keyring, { platform: host.platform }));
   for (const [name, file] of Object.entries(files))
-    await writePrivateFile(join(pki, basename(name)), file, undefined, { platform: host.platform });
+    await writePrivateFile(join(pki, basename(name)), file, { platform: host.platform });
   host.mustConfirm = true;
   logger.info({ directory: kept }, `received the cluster's keys; the previous ones are kept in ${kept}`);
 }

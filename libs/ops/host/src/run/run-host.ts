@@ -1,9 +1,9 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
 import { join } from "node:path";
 import { typedSettings } from "@triarch/host-plan";
-import { watchShutdown } from "@triarch/machine";
+import { watchShutdown } from "@triarch/machine/internal";
 import { messageOf } from "@triarch/operation";
-import { glibcAllocator, shrinkWhenIdle, type Logger } from "@triarch/telemetry";
+import { glibcAllocator, shrinkWhenIdle, type Logger } from "@triarch/telemetry/internal";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";

@@ -1,8 +1,8 @@
 // A data directory belongs to one cluster. With another cluster's token, its host would start as before, and seem to have joined.
 import { join } from "node:path";
-import { hostPaths } from "@triarch/host-files";
+import { hostPaths } from "@triarch/host-files/internal";
 import { hasFailed, OperationError } from "@triarch/operation";
-import { publicKeyPin, readOptionalFile } from "@triarch/pki";
+import { publicKeyPin, readOptionalFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { serverWithOtherCas } from "../peers/other-cas.ts";
 import { discoverCa } from "../join/join-client.ts";
@@ -17,7 +17,7 @@ export async function requireSameCluster(
   if (caPem === undefined || (await serverWithOtherCas(platform, [joinUrl], caPem)) === undefined) return;
   try {
     // It succeeds for a host that has only missed a rotation.
-    await discoverCa(joinUrl, publicKeyPin(caPem), undefined, { platform });
+    await discoverCa(joinUrl, publicKeyPin(caPem), { platform });
   } catch (cause) {
     if (!hasFailed(cause, "wrongCluster")) return;
     const move = `to move there, erase this ${role} and its volumes with \`triarch down --data-dir ${root} --delete-data\`, and join again`;

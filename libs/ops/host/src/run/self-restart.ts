@@ -1,12 +1,12 @@
 // A server or an agent restarts on the installed version by replacing its own process, so systemd or a terminal sees no exit.
 import { join, resolve } from "node:path";
-import type { HostPaths } from "@triarch/host-files";
+import type { HostPaths } from "@triarch/host-files/internal";
 import { isVersion } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine";
+import { tryCommand } from "@triarch/machine/internal";
 import { messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { installationFolder, keepPrograms } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { installationFolder, keepPrograms } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { HostInstallation } from "../machine/machine.ts";
 import type { InstalledHost } from "./installed-host.ts";
 
@@ -66,14 +66,10 @@ export class SelfRestart implements HostInstallation {
   async restart(version: string): Promise<void> {
     if (this.#failure && this.#options.host.platform.clock.monotonicMs() - this.#failure.atMs < checkIntervalMsMin)
       throw this.#failure.error;
-    const { stdout, stderr } = await tryCommand(
-      process.execPath,
-      [launcher, "--version"],
-      {
-        timeoutMs: checkTimeoutMs,
-      },
-      { platform: this.#options.host.platform },
-    );
+    const { stdout, stderr } = await tryCommand(process.execPath, [launcher, "--version"], {
+      timeoutMs: checkTimeoutMs,
+      platform: this.#options.host.platform,
+    });
     if (stdout.trim() !== version) {
       const output = (stdout + stderr).trim().slice(0, 200);
       const error = new OperationError("hostCheckFailed", `the installed ${version} does not start: ${output}`, {

@@ -1,9 +1,9 @@
 // The whole of `triarch server` and `triarch agent`: the guard first, then the enrolment with its checks, then the host.
-import { hostGuardName, hostPaths, requireDataDirectory, type HostSpec } from "@triarch/host-files";
+import { hostGuardName, hostPaths, requireDataDirectory, type HostSpec } from "@triarch/host-files/internal";
 import { typedSettings, type Settings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import { SupervisorClient, supervisorLogger } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { SupervisorClient, supervisorLogger } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { enrollHost } from "./enroll.ts";
 import { givenAddress } from "./host-address.ts";
 import { HostGuard } from "./host-guard.ts";

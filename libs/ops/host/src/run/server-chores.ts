@@ -1,10 +1,10 @@
 // What each server does beside its plan while it has a quorum. Agents never load this module.
-import { ifExists, serverClient } from "@triarch/access";
+import { ifExists, serverClient } from "@triarch/access/internal";
 import { HostRegistry, Reservations } from "@triarch/enrollment";
-import { isListening } from "@triarch/host-files";
+import { isListening } from "@triarch/host-files/internal";
 import { addressOf, lifecycleProgress, typedSettings, type Quorum, type QuorumMember } from "@triarch/host-plan";
 import { clusterName, objectRefs, type ClusterObject } from "@triarch/objects";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { changeMember } from "../reconcile/store-members.ts";
 import type { InstalledHost } from "./installed-host.ts";
 

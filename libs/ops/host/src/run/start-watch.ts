@@ -1,10 +1,10 @@
 // Decides when a server or an agent is up, and when its start has failed for good.
-import { isListening } from "@triarch/host-files";
+import { isListening } from "@triarch/host-files/internal";
 import type { HostState } from "@triarch/host-plan";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor";
-import type { Logger } from "@triarch/telemetry";
+import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { InstalledHost } from "./installed-host.ts";

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import type { Server } from "node:https";
 import type { TLSSocket } from "node:tls";
-import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/host-files";
+import { bindAddress, readTls, supervisorPort, type ClientTls } from "@triarch/host-files/internal";
 import type { GroupState } from "@triarch/host-plan";
-import { limitConnections } from "@triarch/listener";
+import { limitConnections } from "@triarch/listener/internal";
 import {
   clientCertificateOf,
   ClientGuard,
@@ -13,8 +13,8 @@ import {
   readLedger,
   revokedFileBeside,
   type ClientCertificate,
-} from "@triarch/pki";
-import { HttpFailure, jsonListener } from "@triarch/supervisor";
+} from "@triarch/pki/internal";
+import { HttpFailure, jsonListener } from "@triarch/supervisor/internal";
 import type { InstalledHost } from "./installed-host.ts";
 
 const connectionsMax = 512;
@@ -83,7 +83,7 @@ export class SupervisorPort {
 
   #readTls(): Promise<ClientTls> {
     const { paths, spec } = this.#host;
-    return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`, undefined, {
+    return readTls(paths, `${spec.name}-${spec.role === "server" ? "apiserver" : "kubelet-server"}`, {
       platform: this.#host.platform,
     });
   }

@@ -2,7 +2,7 @@
 // through a quorum, and its certificate is valid for the address.
 import { checkServerIdentity } from "node:tls";
 import { heartbeatsContentType, heartbeatsParameter } from "@triarch/apimachinery";
-import { readTls, type HostPaths } from "@triarch/host-files";
+import { readTls, type HostPaths } from "@triarch/host-files/internal";
 import type { Platform } from "@triarch/platform";
 import { Poller, pollTicks, tickMsOn } from "./polling.ts";
 
@@ -35,7 +35,7 @@ export class ApiWatch {
       streamType: heartbeatsContentType,
       checkServerIdentity: (_host, peer) => checkServerIdentity(address, peer),
       tls: async () => {
-        const { caPem, certificatePem, keyPem } = await readTls(own.paths, "admin", undefined, { platform });
+        const { caPem, certificatePem, keyPem } = await readTls(own.paths, "admin", { platform });
         return { ca: caPem, cert: certificatePem, key: keyPem };
       },
       onResponse: (response) => {

@@ -2,10 +2,10 @@
 // supervisor hangs or was killed.
 import { isIPv6 } from "node:net";
 import { announceAddress, AnnounceError } from "@triarch/announcer";
-import { runCommand, tryCommand } from "@triarch/machine";
+import { runCommand, tryCommand } from "@triarch/machine/internal";
 import { hostPort } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { hostRoute, type Link } from "./link.ts";
 
 const lifetimeMs = 8_000;
@@ -47,7 +47,8 @@ export class Assignment {
     if (nowMs - this.#renewedAtMs < renewalIntervalMs) return;
     const lifetimes = ["valid_lft", String(lifetimeMs / 1_000), "preferred_lft", "0"];
     const flags = isIPv6(this.#address) ? ["nodad"] : [];
-    await runCommand("ip", ["address", "replace", ...this.#selector(), ...flags, ...lifetimes], quick, {
+    await runCommand("ip", ["address", "replace", ...this.#selector(), ...flags, ...lifetimes], {
+      ...quick,
       platform: this.#platform,
     });
     this.#renewedAtMs = nowMs;
@@ -94,7 +95,7 @@ export class Assignment {
 
   async remove(): Promise<void> {
     await this.#resetConnections();
-    await tryCommand("ip", ["address", "del", ...this.#selector()], quick, { platform: this.#platform });
+    await tryCommand("ip", ["address", "del", ...this.#selector()], { ...quick, platform: this.#platform });
     if (this.#isDraining) await synFilter(this.#platform, "-D", this.#address);
   }
 
@@ -106,7 +107,8 @@ export class Assignment {
   async #connections(...flags: readonly string[]): Promise<string> {
     const filter = ["state", "established", "state", "syn-recv", "src", hostPort(this.#address, "*")];
     return (
-      await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], quick, {
+      await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], {
+        ...quick,
         platform: this.#platform,
       })
     ).stdout.trim();
@@ -126,5 +128,5 @@ export async function removeLeftOverFilter(platform: Platform, address: string):
 async function synFilter(platform: Platform, operation: "-I" | "-D", address: string): Promise<boolean> {
   const rule = ["INPUT", "-d", address, "-p", "tcp", "--syn", "-m", "comment", "--comment", "triarch-virtual-ip"];
   const tool = isIPv6(address) ? "ip6tables" : "iptables";
-  return (await tryCommand(tool, ["-w", "2", operation, ...rule, "-j", "DROP"], quick, { platform })).exitCode === 0;
+  return (await tryCommand(tool, ["-w", "2", operation, ...rule, "-j", "DROP"], { ...quick, platform })).exitCode === 0;
 }

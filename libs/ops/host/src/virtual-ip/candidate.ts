@@ -1,7 +1,7 @@
 // This server's part in the election for one virtual IP: it observes, calls `planVirtualIp` and executes.
 import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment, removeLeftOverFilter } from "./assignment.ts";
 import { failureOf, type Failure } from "./failure.ts";

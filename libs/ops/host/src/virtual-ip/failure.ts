@@ -1,6 +1,6 @@
 // Why a server could not hold the virtual IP. The address does not move back, so no later claim may come to clear the problem.
 import { AnnounceError } from "@triarch/announcer";
-import { CommandError } from "@triarch/machine";
+import { CommandError } from "@triarch/machine/internal";
 import { hasFailed, messageOf, OperationError } from "@triarch/operation";
 
 export interface Failure {

@@ -2,7 +2,7 @@
 import { isIPv6 } from "node:net";
 import type { NetworkInterfaceInfo } from "node:os";
 import { addressBits, canonicalAddress, containsAddress, parseIpRange } from "@triarch/apimachinery";
-import { bindAddress, isLoopback, type HostOutline } from "@triarch/host-files";
+import { bindAddress, isLoopback, type HostOutline } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { usageError } from "@triarch/operation";
 

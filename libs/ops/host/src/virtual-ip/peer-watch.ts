@@ -1,8 +1,8 @@
 // Follows what one other server reports about the virtual IP.
 import { supervisorUrl } from "@triarch/enrollment";
 import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
-import { knock } from "@triarch/outbound";
-import { readPolledFile } from "@triarch/pki";
+import { knock } from "@triarch/outbound/internal";
+import { readPolledFile } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { checkIsServer } from "../join/join-client.ts";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";

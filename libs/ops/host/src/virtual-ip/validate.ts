@@ -1,10 +1,10 @@
 // The checks before a server accepts a new virtual IP.
 import { join } from "node:path";
-import type { HostOutline } from "@triarch/host-files";
+import type { HostOutline } from "@triarch/host-files/internal";
 import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
-import { hasCommand, tryCommand } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine/internal";
 import { usageError } from "@triarch/operation";
-import { knock } from "@triarch/outbound";
+import { knock } from "@triarch/outbound/internal";
 import type { Platform } from "@triarch/platform";
 import { probeVirtualIp } from "../peers/virtual-ip-probe.ts";
 import { findLink } from "./link.ts";
@@ -33,8 +33,7 @@ export async function requireUnused(platform: Platform, host: HostOutline, pki: 
   const [address, apiUrl] = [typedSettings(settings).virtualIp, virtualIpUrl(settings)];
   if (role !== "server" || address === undefined || apiUrl === undefined) return;
   const { device } = findLink(address, host, platform.os.networkInterfaces());
-  const neighbor = (verb: string) =>
-    tryCommand("ip", ["neighbor", verb, "to", address, "dev", device], {}, { platform });
+  const neighbor = (verb: string) => tryCommand("ip", ["neighbor", verb, "to", address, "dev", device], { platform });
   // Without an entry, the knock makes the kernel resolve the address, and a firewall that drops TCP lets that through.
   await neighbor("flush");
   const result = await knock(platform, { host: address, port: typedSettings(settings).port + 1 }, probeTimeoutMs);

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { serialQueue } from "@triarch/base";
 import { typedSettings } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate } from "./candidate.ts";
 import type { CurrentHost } from "./watches.ts";

@@ -9,7 +9,7 @@ import {
   textAt,
   type JsonObject,
 } from "@triarch/apimachinery";
-import { backupKeyPrefix, encodeSchedule, snapshotScheduleKey } from "@triarch/archive";
+import { backupKeyPrefix, encodeSchedule, snapshotScheduleKey } from "@triarch/archive/internal";
 import type { EditableRows, RowEditor } from "../row-edits.ts";
 import { metadataField } from "../stored-objects.ts";
 import { fieldsInCopy, type CopyDecision } from "./classification.ts";

@@ -8,8 +8,8 @@ import {
   isHostRemoved,
   revokedRecord,
   type HostRecord,
-} from "@triarch/auth";
-import type { LedgerEntry } from "@triarch/pki";
+} from "@triarch/auth/internal";
+import type { LedgerEntry } from "@triarch/pki/internal";
 import type { EditableRows, RowEditor } from "../row-edits.ts";
 import { metadataField } from "../stored-objects.ts";
 

@@ -9,7 +9,7 @@ import {
   encodeRecord,
   snapshotScheduleKey,
   type PolicyState,
-} from "@triarch/archive";
+} from "@triarch/archive/internal";
 import { utf8 } from "@triarch/base";
 import type { EditableRows, RowEditor } from "../row-edits.ts";
 

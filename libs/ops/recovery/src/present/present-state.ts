@@ -1,9 +1,9 @@
 // A restore brings back the objects of the past, but not its backup policy or its access. Those are read from the newest
 // state of the cluster that can still be found: in the store that is replaced, or at the end of the archive.
-import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/archive";
+import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/archive/internal";
 import type { EncryptionConfiguration } from "@triarch/encryption";
-import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server";
-import { readKeyring, type DirectoryOf } from "@triarch/host-files";
+import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server/internal";
+import { readKeyring, type DirectoryOf } from "@triarch/host-files/internal";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
 import { encryptionConfiguration } from "../bundle.ts";
@@ -60,7 +60,7 @@ export async function readArchiveEnd(
     await using later =
       isPresent && snapshot.point?.revision === newestRevision
         ? undefined
-        : await openSnapshot(location, end, context, { platform });
+        : await openSnapshot(location, end, { ...context, platform });
     const rows = new Map<string, LiveRow>();
     for await (const row of liveRows((later ?? snapshot).reader, (key) =>
       prefixes.some((prefix) => key.startsWith(prefix)),

@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:
 import type { RequestOptions } from "node:https";
 import { parseUntrustedJson } from "@triarch/base";
 import { messageOf, OperationError, type FailureCode } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 
 const defaultBodyBytesMax = 4 * 1024 * 1024;
 
@@ -27,7 +27,7 @@ export interface JsonRequest extends RequestOptions {
 export async function requestJson<T>(
   url: string,
   { body, timeoutMs = 10_000, contentType = "application/json", ...options }: JsonRequest,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<T> {
   const timeout = platform.timers.timeout(timeoutMs);
   const signal = AbortSignal.any(options.signal === undefined ? [timeout] : [timeout, options.signal]);

@@ -1,5 +1,5 @@
 import { OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { readLastingRecord } from "../lasting/lasting-record.ts";
 import { findRun, stopLasting } from "../lasting/lasting-run.ts";
 import { stopTimeoutMs } from "../processes/child-process.ts";
@@ -18,7 +18,7 @@ export class SupervisorClient {
   readonly #platform: Platform;
   readonly #paths: SupervisorPaths;
 
-  constructor(paths: SupervisorPaths, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(paths: SupervisorPaths, { platform }: WithPlatform) {
     this.#platform = platform;
     this.#paths = paths;
   }
@@ -130,7 +130,7 @@ export async function startSupervisor(
   options: {
     readonly onLine: (line: string) => void;
   },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<SupervisorHandle> {
   const files = supervisorFiles(platform, paths);
   await platform.files.mkdir(paths.run, { recursive: true });

@@ -9,7 +9,7 @@ import {
   sentenceLogger,
   type Logger,
   type LogLevel,
-} from "@triarch/telemetry";
+} from "@triarch/telemetry/internal";
 
 const component = "supervisor";
 

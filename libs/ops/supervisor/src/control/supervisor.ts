@@ -2,10 +2,10 @@
 // commands find the processes of a supervisor that was killed.
 import type { Server } from "node:http";
 import { assert } from "@triarch/base";
-import { ensurePrivateDirectory } from "@triarch/pki";
+import { ensurePrivateDirectory } from "@triarch/pki/internal";
 import { messageOf } from "@triarch/operation";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
-import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
+import type { Platform, WithPlatform } from "@triarch/platform";
+import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
 import type { LastingProcess } from "../lasting/lasting-process.ts";
 import { SupervisedProcess, type ManagedProcess } from "../processes/child-process.ts";
 import { rotateLog } from "../processes/log-rotation.ts";
@@ -56,7 +56,7 @@ export class Supervisor {
   readonly #stopped = Promise.withResolvers<void>();
   #socket: Server | undefined;
 
-  constructor(options: SupervisorOptions, { platform = systemPlatform }: OnPlatform = {}) {
+  constructor(options: SupervisorOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.options = options;
     this.#logger = loggerOf(options);

@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
+import { systemPlatform } from "@triarch/platform";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import { supervisorPaths } from "../processes/process-spec.ts";
 import { ownProgram } from "../processes/programs.ts";
@@ -45,7 +46,7 @@ export async function holdFaultCommand(
   process.stdout.on("error", () => undefined); // The drill may be gone already.
   const undo = new AsyncDisposableStack();
   try {
-    const supervisor = new SupervisorClient(supervisorPaths(dataDir));
+    const supervisor = new SupervisorClient(supervisorPaths(dataDir), { platform: systemPlatform });
     const { process: name, fault } = JSON.parse(request) as FaultRequest;
     const announce = (atMs: number): void => void process.stdout.write(String(atMs));
     if (fault.kind === "server-loss") {

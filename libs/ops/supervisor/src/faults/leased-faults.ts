@@ -1,7 +1,7 @@
 // The receiving end of remote faults. Each fault is a lease: unless the drill renews it, it is healed.
 import { randomUUID } from "node:crypto";
 import type { Timer, Timers } from "@triarch/base";
-import { loggerOf, type Logger, type Say } from "@triarch/telemetry";
+import { loggerOf, type Logger, type Say } from "@triarch/telemetry/internal";
 import { HttpFailure } from "../control/http-json.ts";
 import type { ActiveFault, FaultRequest } from "./fault.ts";
 

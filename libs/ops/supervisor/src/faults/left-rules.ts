@@ -1,6 +1,7 @@
 // A fault's holder removes its packet filters. systemd kills it together with a supervisor that has crashed, and the host would
 // then stay cut off until it reboots.
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { filterTools } from "./server-loss.ts";
 import { unplugChain } from "./unplug.ts";
 
@@ -9,9 +10,14 @@ export async function removeLeftRules(): Promise<boolean> {
   let isFound = false;
   for (const tool of await filterTools()) {
     for (const table of ["filter", "mangle"]) {
-      const commands = removalOf(await runCommand(tool.replace("restore", "save"), ["-t", table]));
+      const commands = removalOf(
+        await runCommand(tool.replace("restore", "save"), ["-t", table], { platform: systemPlatform }),
+      );
       if (commands.length === 0) continue;
-      await runCommand(tool, ["--noflush", "-w"], { input: [`*${table}`, ...commands, "COMMIT", ""].join("\n") });
+      await runCommand(tool, ["--noflush", "-w"], {
+        input: [`*${table}`, ...commands, "COMMIT", ""].join("\n"),
+        platform: systemPlatform,
+      });
       isFound = true;
     }
   }

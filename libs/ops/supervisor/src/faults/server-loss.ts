@@ -3,8 +3,9 @@
 // goes down loses its routes.
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { hasCommand, runCommand } from "@triarch/machine";
+import { hasCommand, runCommand } from "@triarch/machine/internal";
 import { isCode } from "@triarch/operation";
+import { systemPlatform } from "@triarch/platform";
 import type { SupervisorClient } from "../control/supervisor-client.ts";
 import { serverLossNoticeMs, type ServerLossFault } from "./fault.ts";
 
@@ -38,13 +39,17 @@ export async function loseServer(
 }
 
 export async function filterTools(): Promise<readonly string[]> {
-  const hasIpv6 = existsSync("/proc/net/if_inet6") && (await hasCommand("ip6tables-restore"));
+  const hasIpv6 =
+    existsSync("/proc/net/if_inet6") && (await hasCommand("ip6tables-restore", { platform: systemPlatform }));
   return hasIpv6 ? ["iptables-restore", "ip6tables-restore"] : ["iptables-restore"];
 }
 
 async function filter(tool: string, operation: "-I" | "-D", ...flags: readonly string[]): Promise<void> {
   const rules = linkMatches.map((match) => `${operation} ${match} -m comment --comment triarch-drill -j DROP\n`);
-  await runCommand(tool, ["--noflush", "-w", ...flags], { input: `*filter\n${rules.join("")}COMMIT\n` });
+  await runCommand(tool, ["--noflush", "-w", ...flags], {
+    input: `*filter\n${rules.join("")}COMMIT\n`,
+    platform: systemPlatform,
+  });
 }
 
 function signal(pid: number, name: "SIGSTOP" | "SIGCONT"): void {

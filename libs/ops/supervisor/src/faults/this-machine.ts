@@ -1,8 +1,9 @@
 // What a drill needs to know about one machine, and the machine's handler for remote faults.
 import { systemTimers } from "@triarch/base";
-import { hasCommand, tryCommand } from "@triarch/machine";
+import { hasCommand, tryCommand } from "@triarch/machine/internal";
 import { OperationError } from "@triarch/operation";
-import { loggerOf, type Logger, type Say } from "@triarch/telemetry";
+import { systemPlatform } from "@triarch/platform";
+import { loggerOf, type Logger, type Say } from "@triarch/telemetry/internal";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import type { SupervisorPaths } from "../processes/process-spec.ts";
 import { faketimeLibrary } from "./clock-skew.ts";
@@ -22,15 +23,16 @@ export interface MachineState {
 
 /** @throws OperationError if the supervisor is not running */
 export async function machineState(paths: SupervisorPaths): Promise<MachineState> {
-  const processes = await new SupervisorClient(paths).status();
+  const processes = await new SupervisorClient(paths, { platform: systemPlatform }).status();
   if (processes === undefined)
     throw new OperationError("notRunning", "the cluster is not running", { remedy: "start it with `triarch up`" });
   const isRoot = process.getuid?.() === 0;
   return {
     runs: Object.fromEntries(processes.map(({ name, pid, state, restarts }) => [name, `${state} ${pid} ${restarts}`])),
-    iptables: isRoot && (await hasCommand("iptables")),
+    iptables: isRoot && (await hasCommand("iptables", { platform: systemPlatform })),
     // A seccomp filter or Yama can forbid ptrace even to root.
-    strace: isRoot && (await tryCommand("strace", ["-o", "/dev/null", "true"])).exitCode === 0,
+    strace:
+      isRoot && (await tryCommand("strace", ["-o", "/dev/null", "true"], { platform: systemPlatform })).exitCode === 0,
     faketime: isRoot && faketimeLibrary() !== undefined,
   };
 }

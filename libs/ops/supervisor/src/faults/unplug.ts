@@ -1,6 +1,7 @@
 // The loss of a machine's link. Its own pods still reach each other, as they would behind an unplugged cable.
 import { setTimeout as delay } from "node:timers/promises";
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
+import { systemPlatform } from "@triarch/platform";
 import { pinNetworkNamespace } from "./drop-packets.ts";
 import { serverLossNoticeMs, type UnplugFault } from "./fault.ts";
 import { filterTools } from "./server-loss.ts";
@@ -28,6 +29,7 @@ export async function unplug(
   const restore = (tool: string, lines: readonly string[], ...flags: string[]): Promise<string> =>
     runCommand("nsenter", [enter, tool, "--noflush", "-w", ...flags], {
       input: ["*mangle", ...lines, "COMMIT", ""].join("\n"),
+      platform: systemPlatform,
     });
   // A second unplug fails at the chain, which the two could not share.
   const cut = [`-N ${unplugChain}`, ...rules, `-A ${unplugChain} -j DROP`, ...jumps.map((jump) => `-I ${jump}`)];

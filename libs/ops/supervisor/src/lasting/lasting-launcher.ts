@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import { messageOf } from "@triarch/operation";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { launch } from "../processes/launch.ts";
 import type { ProcessSpec, SupervisorPaths } from "../processes/process-spec.ts";
 import { runningProcess, type RunningProcess } from "../processes/running-process.ts";

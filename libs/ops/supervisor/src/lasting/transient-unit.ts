@@ -1,7 +1,7 @@
 // A systemd unit that exists only while it runs. The command of such a unit cannot change, so it runs a script: after a new
 // script and SIGKILL, systemd completes a replacement even if the supervisor dies in the middle of it.
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine";
+import { runCommand } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
 import type { ProcessSpec } from "../processes/process-spec.ts";
 
@@ -78,7 +78,7 @@ export class TransientUnit {
   }
 
   #run(program: string, ...args: string[]): Promise<string> {
-    return runCommand(program, args, { timeoutMs: commandTimeoutMs }, { platform: this.#platform });
+    return runCommand(program, args, { timeoutMs: commandTimeoutMs, platform: this.#platform });
   }
 }
 

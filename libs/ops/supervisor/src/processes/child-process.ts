@@ -1,7 +1,7 @@
 // Runs one supervised process, writes its output to its log, and restarts it with back-off when it exits or hangs.
 import { backoffDelayMs } from "@triarch/base";
-import { systemPlatform, type OnPlatform, type Platform, type PlatformTimer } from "@triarch/platform";
-import { livenessSocketVariable, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry";
+import type { Platform, PlatformTimer, WithPlatform } from "@triarch/platform";
+import { livenessSocketVariable, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
 import { HangDetector } from "./hang-detector.ts";
 import { launch, type Run } from "./launch.ts";
 import { probeLiveness } from "./liveness-probe.ts";
@@ -50,12 +50,7 @@ export class SupervisedProcess {
   #wanted: boolean | undefined;
   #extraEnv: ProcessSpec["env"];
 
-  constructor(
-    spec: ProcessSpec,
-    paths: SupervisorPaths,
-    hooks: ProcessHooks,
-    { platform = systemPlatform }: OnPlatform = {},
-  ) {
+  constructor(spec: ProcessSpec, paths: SupervisorPaths, hooks: ProcessHooks, { platform }: WithPlatform) {
     this.#platform = platform;
     this.spec = spec;
     this.logFile = paths.log(spec.name);

@@ -1,5 +1,5 @@
 import { messageOf, OperationError } from "@triarch/operation";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import type { ProcessStatus } from "./process-spec.ts";
 
 const earlyExitsMax = 4;
@@ -13,7 +13,7 @@ export function isCrashLooping({ state, earlyExits = 0 }: ProcessStatus): boolea
 /** @throws OperationError with the end of the log of a process that keeps exiting at start-up */
 export async function requireNoCrashLoop(
   statuses: readonly ProcessStatus[],
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   const failing = statuses.find(isCrashLooping);
   if (failing === undefined) return;
@@ -24,10 +24,7 @@ export async function requireNoCrashLoop(
   );
 }
 
-export async function logTail(
-  file: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<readonly string[]> {
+export async function logTail(file: string, { platform }: WithPlatform): Promise<readonly string[]> {
   try {
     return (await platform.files.readFile(file, "utf8")).trimEnd().split("\n").slice(-logTailLines);
   } catch (error) {

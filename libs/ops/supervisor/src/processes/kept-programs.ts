@@ -4,8 +4,8 @@ import { constants } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bootIdOf } from "@triarch/machine";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import { bootIdOf } from "@triarch/machine/internal";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { SupervisorPaths } from "./process-spec.ts";
 import { installationFolder, startProgramsFrom } from "./programs.ts";
 
@@ -15,10 +15,7 @@ interface BundledMeta extends ImportMeta {
 }
 
 /** To be called once, before any process is started. A checkout needs no copy: its builds keep the earlier files. */
-export async function keepPrograms(
-  paths: SupervisorPaths,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<void> {
+export async function keepPrograms(paths: SupervisorPaths, { platform }: WithPlatform): Promise<void> {
   if (platform.files.existsSync(join(installationFolder, "tools/build"))) return;
   const [bundle, copy] = [join(installationFolder, "dist"), join(paths.run, "programs")];
   // systemd may restart the lasting process from the copy at any time, so a current one stays in place.

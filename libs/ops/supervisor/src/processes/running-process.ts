@@ -1,4 +1,4 @@
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { startTimeByPs } from "./ps.ts";
 
 /** A process, identified by its pid and start time so that a reused pid does not match. */
@@ -9,7 +9,7 @@ export interface RunningProcess {
   readonly startTime: string;
 }
 
-export function processStartTime(pid: number, { platform = systemPlatform }: OnPlatform = {}): string | undefined {
+export function processStartTime(pid: number, { platform }: WithPlatform): string | undefined {
   try {
     const stat = platform.files.readFileSync(`/proc/${pid}/stat`, "utf8");
     // The name in parentheses may contain spaces. The start time is field 22, the 20th after the name.
@@ -20,7 +20,7 @@ export function processStartTime(pid: number, { platform = systemPlatform }: OnP
   }
 }
 
-export function isRunning(recorded: RunningProcess, { platform = systemPlatform }: OnPlatform = {}): boolean {
+export function isRunning(recorded: RunningProcess, { platform }: WithPlatform): boolean {
   return recorded.startTime !== "" && processStartTime(recorded.pid, { platform }) === recorded.startTime;
 }
 

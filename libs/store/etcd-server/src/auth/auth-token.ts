@@ -1,5 +1,5 @@
 import { parseDurationMs } from "@triarch/base";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import type { WithPlatform } from "@triarch/platform";
 import { checkJwt } from "./jwt.ts";
 import type { JwtAlgorithm, TokenOptions } from "./tokens.ts";
 
@@ -32,7 +32,7 @@ const jwtKeys = ["sign-method", "pub-key", "priv-key", "ttl"];
 export function parseAuthToken(
   text: string,
   readKey: (file: string) => string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): TokenOptions {
   const [kind, ...given] = text.split(",");
   if (kind === "simple" && given.length === 0) return { kind };

@@ -1,12 +1,13 @@
 // Releases up to 0.3.0 ran the backup controller inside the store and exported its policy from this package.
-// Only `compat/` may import an operations package, and only `index.ts` may import `compat/`.
-import { backupExtension, type BackupSettings } from "@triarch/archive";
+// Only `compat/` may import an operations package, and only the package's entries may import `compat/`.
+import { backupExtension, type BackupSettings } from "@triarch/archive/internal";
 import { systemPlatform } from "@triarch/platform";
 import { startStoreMember, type MemberOptions, type RunningStore } from "../start-store.ts";
 
 export { checkSchedule, decodeLast, decodeSchedule, encodeSchedule, savedSnapshots } from "@triarch/archive";
 export { lastSnapshotKey, nextDueMs, parseSnapshotName, snapshotScheduleKey } from "@triarch/archive";
 export type { LastSnapshot, SavedSnapshot, SnapshotSchedule } from "@triarch/archive";
+export { readSnapshotKey } from "@triarch/backup";
 
 export interface StoreOptions extends Omit<MemberOptions, "startExtension">, BackupSettings {}
 

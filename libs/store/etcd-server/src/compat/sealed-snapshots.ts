@@ -1,10 +1,17 @@
 // The released functions that also read `.sealed` snapshots, a format of `@triarch/backup`.
-import { EncryptionError, isSealed, readSnapshotKey, sealedKeyId, unsealed, type Chunks } from "@triarch/backup";
-import { systemPlatform, type OnPlatform } from "@triarch/platform";
+import {
+  EncryptionError,
+  isSealed,
+  readSnapshotKey,
+  sealedKeyId,
+  unsealed,
+  type Chunks,
+} from "@triarch/backup/internal";
+import type { WithPlatform } from "@triarch/platform";
 import { restoreMember, type RestoreMemberOptions, type RestoreResult } from "../snapshot/restore.ts";
 import { blockBytes, openPlainSnapshot, type SnapshotSource } from "../snapshot/snapshot-source.ts";
 
-export { EncryptionError, readSnapshotKey, type EncryptionFailure } from "@triarch/backup";
+export { EncryptionError, type EncryptionFailure } from "@triarch/backup/internal";
 
 export interface RestoreOptions extends RestoreMemberOptions {
   /** For an encrypted file. */
@@ -15,11 +22,8 @@ export interface RestoreOptions extends RestoreMemberOptions {
  * `restoreMember` for a plain or an encrypted file.
  * @throws EncryptionError if the file is encrypted and the key is missing or wrong, or the file was altered
  */
-export function restoreIntoDataDir(
-  options: RestoreOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<RestoreResult> {
-  return restoreMember(platform, options, (file) => openSnapshotSource(file, options.keyFile, { platform }));
+export function restoreIntoDataDir(options: RestoreOptions, { platform }: WithPlatform): Promise<RestoreResult> {
+  return restoreMember(platform, options, (file) => openSnapshotSource(file, { keyFile: options.keyFile, platform }));
 }
 
 /**
@@ -28,8 +32,7 @@ export function restoreIntoDataDir(
  */
 export async function openSnapshotSource(
   file: string,
-  keyFile?: string,
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform, keyFile }: WithPlatform & { readonly keyFile?: string | undefined },
 ): Promise<SnapshotSource> {
   const source = await openPlainSnapshot(platform, file);
   try {
@@ -52,12 +55,8 @@ export async function openSnapshotSource(
 }
 
 /** The decrypted content of a `.sealed` file. */
-export async function* unsealFile(
-  file: string,
-  keyFile: string | undefined,
-  { platform = systemPlatform }: OnPlatform = {},
-): Chunks {
-  const source = await openSnapshotSource(file, keyFile, { platform });
+export async function* unsealFile(file: string, keyFile: string | undefined, { platform }: WithPlatform): Chunks {
+  const source = await openSnapshotSource(file, { keyFile, platform });
   try {
     for (let offset = 0; offset < source.sizeBytes; offset += blockBytes) yield await source.read(offset, blockBytes);
   } finally {

@@ -1,6 +1,6 @@
 // `abandoned.json` keeps a member from starting again once its log is known to be reverted or diverged. The evidence
 // came from a peer, which may be down at the next start.
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { memberDataDir } from "../server/data-dir.ts";
 import { writeMarkFile } from "../server/mark-file.ts";
 
@@ -11,10 +11,7 @@ export interface AbandonedMark {
 }
 
 /** Synchronous. A damaged mark is still a mark. */
-export function readAbandonedMark(
-  dataDir: string,
-  { platform = systemPlatform }: OnPlatform = {},
-): AbandonedMark | undefined {
+export function readAbandonedMark(dataDir: string, { platform }: WithPlatform): AbandonedMark | undefined {
   const { abandonedMark } = memberDataDir(dataDir);
   if (!platform.files.existsSync(abandonedMark)) return undefined;
   try {

@@ -1,4 +1,4 @@
-import type { RaftNode } from "@triarch/raft-node";
+import type { RaftNode } from "@triarch/raft-node/internal";
 
 /** The part of the Raft node that the server uses. */
 export type Consensus = Pick<

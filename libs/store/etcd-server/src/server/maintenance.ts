@@ -1,8 +1,8 @@
 import { crc32c, utf8 } from "@triarch/base";
 import { AlarmType, type ResponseHeader, type StatusResponse } from "@triarch/etcd-proto";
 import type { Platform } from "@triarch/platform";
-import { buckets } from "@triarch/store-level";
-import type { Logger } from "@triarch/telemetry";
+import { buckets } from "@triarch/store-level/internal";
+import type { Logger } from "@triarch/telemetry/internal";
 import type { StoreStatus } from "../store-client.ts";
 import { memberIdText } from "../members/member-ids.ts";
 import type { ReplicatedState } from "./applier.ts";

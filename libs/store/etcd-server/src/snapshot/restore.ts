@@ -4,7 +4,7 @@ import { equalBytes, utf8Text } from "@triarch/base";
 import { BboltError, openBbolt, verifyTrailer, type BboltReader } from "@triarch/bbolt";
 import { decodeRevisionKey, encodeRevisionKey, type BulkIndex } from "@triarch/mvcc";
 import type { Platform } from "@triarch/platform";
-import { metaKeys, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
+import { metaKeys, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level/internal";
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { indexFilePath, writeIndexFile } from "../saved-index/index-file.ts";
 import { unsavedBytesMin } from "../saved-index/index-saver.ts";

@@ -7,10 +7,10 @@ import { AuthError } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { LeaseError } from "@triarch/lease";
 import { MvccError } from "@triarch/mvcc";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { Entry } from "@triarch/raft";
-import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level";
-import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal";
+import { truncateAtLogHole, type AppliedPosition, type BucketRow } from "@triarch/store-level/internal";
+import { nodeWalDisk, verifyWal, WalError, walRecords } from "@triarch/wal/internal";
 import { describeAbandoned, readAbandonedMark } from "../members/abandoned-mark.ts";
 import { applyMemberChange, loggedChangeOf } from "../members/member-changes.ts";
 import { Membership } from "../members/membership.ts";
@@ -50,7 +50,7 @@ export async function salvageMember(
     /** Receives the live rows below these prefixes. */
     readonly inspect?: { readonly prefixes: readonly string[]; readonly visit: (row: LiveRow) => void };
   },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<SalvagedMember> {
   const [original, copy] = [memberDataDir(options.dataDir), memberDataDir(options.scratchDir)];
   const source = [original.ready, original.database].find((path) => platform.files.existsSync(path));
@@ -91,7 +91,7 @@ export async function salvageMember(
 /** Copies a LevelDB directory. LOCK is skipped, because closing it would release this process's lock. */
 export function copyDatabase(
   { from, to }: { readonly from: string; readonly to: string },
-  { platform = systemPlatform }: OnPlatform = {},
+  { platform }: WithPlatform,
 ): Promise<void> {
   return platform.files.cp(from, to, {
     recursive: true,

@@ -9,11 +9,11 @@
  *     the installation. Log entries beyond such a snapshot were never committed, or the leader sends them again.
  */
 import { join } from "node:path";
-import { systemPlatform, type OnPlatform, type Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry";
-import { nodeWalDisk, openWal, walExists } from "@triarch/wal";
-import type { WalReplay } from "@triarch/wal";
+import type { Logger } from "@triarch/telemetry/internal";
+import { nodeWalDisk, openWal, walExists } from "@triarch/wal/internal";
+import type { WalReplay } from "@triarch/wal/internal";
 import { fetchState } from "../transport/state-transfer.ts";
 import { RaftNodeError } from "../types.ts";
 import type { LogPosition, PeerTls, SnapshotMeta } from "../types.ts";
@@ -45,10 +45,7 @@ const roundsPerLogLine = 20;
  * Call before the node starts. Retries until a peer supplies a snapshot.
  * @throws RaftNodeError "lostLog" when there is no log | "stopped" when aborted or there is no peer | WalError
  */
-export async function reseedStateMachine(
-  options: ReseedOptions,
-  { platform = systemPlatform }: OnPlatform = {},
-): Promise<LogPosition> {
+export async function reseedStateMachine(options: ReseedOptions, { platform }: WithPlatform): Promise<LogPosition> {
   const { id, clusterId, dir, peers, logger, signal } = options;
   const disk = nodeWalDisk(join(dir, "wal"), { platform });
   if (!(await walExists(disk))) {

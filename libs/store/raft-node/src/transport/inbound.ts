@@ -2,10 +2,10 @@
 import type { AddressInfo, Server, Socket } from "node:net";
 import { assert, emptyBytes } from "@triarch/base";
 import type { Clock } from "@triarch/base";
-import { limitConnections } from "@triarch/listener";
+import { limitConnections } from "@triarch/listener/internal";
 import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { decodeMessage } from "../codec/message-codec.ts";
 import { DecodeError } from "../codec/varint.ts";
 import { transportLimits } from "../limits.ts";

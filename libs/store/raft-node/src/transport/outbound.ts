@@ -10,7 +10,7 @@ import { backoffDelayMs, emptyBytes } from "@triarch/base";
 import type { Clock, Rng } from "@triarch/base";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, FrameReader, frameTypes } from "./frames.ts";

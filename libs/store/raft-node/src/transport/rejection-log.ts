@@ -1,5 +1,5 @@
 import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry";
+import type { Logger } from "@triarch/telemetry/internal";
 
 /** An identical rejection is logged again only after this long, with the number of repeats in between. */
 export const rejectionRepeatMs = 60_000;

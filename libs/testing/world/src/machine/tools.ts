@@ -26,7 +26,10 @@ function ipTool({ stack, simulation }: Computer): Program {
       const [, object, verb, route = "", ...rest] = process.argv;
       const [address = ""] = route.split("/");
       const isKnown = object === "address" && (verb === "replace" || verb === "del");
-      if (!isKnown || (verb === "del" && !stack.addresses().includes(address))) return void (process.exitCode = 2);
+      if (!isKnown || (verb === "del" && !stack.addresses().includes(address))) {
+        process.exitCode = 2;
+        return;
+      }
       const expiry = expiries.get(address);
       expiry?.cancel();
       if (verb === "del") return stack.removeAddress(address);

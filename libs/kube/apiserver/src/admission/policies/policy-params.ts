@@ -6,7 +6,7 @@ import {
   StatusError,
   type ValidatingAdmissionPolicyBindingSpec,
 } from "@triarch/apimachinery";
-import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage/internal";
 import type { Conversions } from "../../resources/conversions.ts";
 import type { CustomResources } from "../../resources/custom-resources.ts";
 import { servedObject, storedResource } from "../../resources/stored-version.ts";

@@ -13,7 +13,7 @@ import type { AuthorizerChain } from "../../identity/authorizer-chain.ts";
 import { assertDefined } from "@triarch/base";
 import type { Conversions } from "../../resources/conversions.ts";
 import type { CustomResources } from "../../resources/custom-resources.ts";
-import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage/internal";
 import { configuredObjects } from "../configured.ts";
 import type { NamespaceLookup } from "../namespace-lookup.ts";
 import { configuresAdmission, namespaceOfSubject, type SubjectNamespace } from "../subjects.ts";

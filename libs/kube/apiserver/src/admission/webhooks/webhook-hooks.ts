@@ -2,7 +2,7 @@
 import { compileConditions, findResource, type MatchCriteria, type NamedExpression } from "@triarch/api";
 import { type MutatingWebhook, typed, type ValidatingWebhookConfiguration } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import type { EncodedObject, ResourceStore } from "@triarch/api-storage";
+import type { EncodedObject, ResourceStore } from "@triarch/api-storage/internal";
 import { configuredObjects } from "../configured.ts";
 
 /** Validating webhooks use the mutating type too; they never return a patch. */

@@ -2,7 +2,7 @@
 // are called concurrently.
 import { type AdmissionSubject, applyJsonPatch, type AdmissionReviewResult } from "@triarch/api";
 import { internalError, type JsonObject, type JsonValue, type MutableObject, StatusError } from "@triarch/apimachinery";
-import type { ResourceStore } from "@triarch/api-storage";
+import type { ResourceStore } from "@triarch/api-storage/internal";
 import type { AdmissionPlugin, AdmissionRequest } from "../admission.ts";
 import { changeWritten } from "../changed-object.ts";
 import type { NamespaceLookup } from "../namespace-lookup.ts";

@@ -11,7 +11,7 @@ import {
   StatusError,
   textAt,
 } from "@triarch/apimachinery";
-import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } from "@triarch/auth";
+import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } from "@triarch/auth/internal";
 import type { RequestDetails } from "../../identity/access-review-spec.ts";
 import { extraOf } from "../../identity/configured-tokens.ts";
 import type { ApiResponse } from "../../request/response.ts";

@@ -1,6 +1,6 @@
 // The authentication.k8s.io reviews: TokenReview and SelfSubjectReview.
 import { badRequest, childOf, type JsonObject, listAt, StatusError, textAt, timeText } from "@triarch/apimachinery";
-import type { UserInfo } from "@triarch/auth";
+import type { UserInfo } from "@triarch/auth/internal";
 import type { ApiResponse } from "../../request/response.ts";
 import type { ResourceCall } from "../api.ts";
 import { handleReview } from "./review.ts";

@@ -161,7 +161,10 @@ export abstract class TlsSocket extends BaseSocket {
         return void this.destroy(sslError(isHttp ? "http request" : "wrong version number"));
       }
       const end = data.length < recordHeaderBytes ? Infinity : recordHeaderBytes + data.readUInt32BE(1);
-      if (data.length < end) return void (this.#partialRecord = data);
+      if (data.length < end) {
+        this.#partialRecord = data;
+        return;
+      }
       this.markActive();
       this.onRecord(JSON.parse(data.toString("utf8", recordHeaderBytes, end)) as HandshakeRecord);
       data = data.subarray(end);

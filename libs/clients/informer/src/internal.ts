@@ -1,0 +1,12 @@
+export { createInformer } from "./informer.ts";
+export type { InformerOptions } from "./informer.ts";
+export { Indexer, objectKey, splitKey } from "./indexer.ts";
+export type { IndexFunction } from "./indexer.ts";
+export type { CacheSource } from "./listing.ts";
+export { StandbyCache } from "./standby-cache.ts";
+export { namespaceIndex } from "./types.ts";
+export type * from "./types.ts";
+export { createWorkQueue, runWorkers } from "./workqueue.ts";
+export type { WorkQueueOptions } from "./workqueue.ts";
+export { workQueueMetrics } from "@triarch/telemetry/internal";
+export type { WorkQueueMetrics } from "@triarch/telemetry/internal";

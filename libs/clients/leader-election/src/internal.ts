@@ -1,0 +1,3 @@
+export { leaderElectionDefaults, runLeaderElection } from "./leader-election.ts";
+export type { LeaderElectionOptions } from "./leader-election.ts";
+export type { Fencing } from "./fencing.ts";

@@ -1,0 +1,76 @@
+export { combineVerifiers, createAuthenticator, invalidTokenText } from "./authenticate.ts";
+export type {
+  Authentication,
+  Authenticator,
+  AuthenticatorOptions,
+  CertificateSubject,
+  Credentials,
+  StaticToken,
+  TokenAuthentication,
+  TokenVerifier,
+} from "./authenticate.ts";
+export { serviceAccountTokens } from "./service-account-tokens.ts";
+export type {
+  BoundObject,
+  BoundObjects,
+  BoundObjectKind,
+  ServiceAccountTokens,
+  ServiceAccountTokensOptions,
+  TokenClaims,
+} from "./service-account-tokens.ts";
+export { builtInReason, componentUsers, createAuthorizer, isUnruled, forbiddenMessage } from "./authorize.ts";
+export type { Authorizer, AuthorizerOptions } from "./authorize.ts";
+export { missingRights, quotedList } from "./escalation.ts";
+export { ruleAllows } from "./policy-rule.ts";
+export type { PolicyRule, RequestAttributes } from "./policy-rule.ts";
+export { nodeLeaseNamespace } from "./node-authorizer.ts";
+export { parseTokenFile, staticTokensMax } from "./token-file.ts";
+export {
+  anonymousUser,
+  authenticatedGroup,
+  mastersGroup,
+  nodeNameOf,
+  nodesGroup,
+  serviceAccountUserName,
+  unauthenticatedGroup,
+} from "./user.ts";
+export type { UserInfo } from "./user.ts";
+export {
+  bootstrappersGroup,
+  bootstrapSecretName,
+  bootstrapSecretType,
+  bootstrapTokenExpiryMs,
+  bootstrapTokenSecret,
+  bootstrapTokenVerifier,
+  checkBootstrapToken,
+  generateBootstrapToken,
+  parseBootstrapToken,
+} from "./bootstrap-tokens.ts";
+export type { BootstrapSecret, BootstrapToken } from "./bootstrap-tokens.ts";
+export { delegatedAuth, kubeletAttributes } from "./delegated.ts";
+export type { DelegatedAuth, DelegatedAuthOptions, DelegatedDecision } from "./delegated.ts";
+export type { NodeGraph } from "./node-authorizer.ts";
+export { jwtVerifier, oidcVerifier, providerKeys } from "./oidc.ts";
+export type { JwtIssuer, OidcEnvironment, OidcSettings, ProviderKeys } from "./oidc.ts";
+export { secretTokenVerifier, signSecretToken } from "./secret-tokens.ts";
+export { issuerOf, keyIdOf, signingKey, verificationKeys } from "./signing-keys.ts";
+export type { SigningKey, VerificationKey } from "./signing-keys.ts";
+export {
+  decodeHostRecord,
+  encodeHostRecord,
+  hostOfCertificate,
+  hostRecordName,
+  hostRecordType,
+  hostUnit,
+  isCertificateRevoked,
+  isHostRemoved,
+  revokedRecord,
+} from "./host-records.ts";
+export type { CertificateHost, HostRecord } from "./host-records.ts";
+
+// Former names, kept because they were released.
+export {
+  /** @deprecated Use `forbiddenMessage`. */
+  forbiddenMessage as refusalText,
+} from "./authorize.ts";
+export { clusterControllers } from "./cluster-controllers.ts";

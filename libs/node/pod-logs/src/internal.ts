@@ -1,0 +1,2 @@
+export { LinkedLogs, type LinkedLogsOptions, type RuntimeLog } from "./linked-logs.ts";
+export { LogLayout, rotatedFile } from "./log-layout.ts";

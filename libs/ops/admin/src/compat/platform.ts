@@ -1,0 +1,30 @@
+// The released signatures, in which the platform is optional (ADR 22).
+import { withDefaultPlatform, withPositionalOption } from "@triarch/platform";
+import * as strict from "../internal.ts";
+
+export const addBareMaster = withDefaultPlatform(strict.addBareMaster);
+export const addMember = withDefaultPlatform(strict.addMember);
+export const cancelUpgrade = withPositionalOption(strict.cancelUpgrade, "signal");
+export const componentsAndNodes = withDefaultPlatform(strict.componentsAndNodes);
+export const createJoinToken = withDefaultPlatform(strict.createJoinToken);
+export const deleteJoinToken = withDefaultPlatform(strict.deleteJoinToken);
+export const diagnoseCluster = withDefaultPlatform(strict.diagnoseCluster);
+export const diagnoseHost = withDefaultPlatform(strict.diagnoseHost);
+export const drainNode = withDefaultPlatform(strict.drainNode);
+export const exportSnapshot = withPositionalOption(strict.exportSnapshot, "signal");
+export const issueKubeconfig = withDefaultPlatform(strict.issueKubeconfig);
+export const listJoinTokens = withDefaultPlatform(strict.listJoinTokens);
+export const listSnapshots = withDefaultPlatform(strict.listSnapshots);
+export const promoteMember = withDefaultPlatform(strict.promoteMember);
+export const removeMember = withDefaultPlatform(strict.removeMember);
+export const renewKubeconfig = withDefaultPlatform(strict.renewKubeconfig);
+export const replaceMaster = withDefaultPlatform(strict.replaceMaster);
+export const rotateCertificates = withDefaultPlatform(strict.rotateCertificates);
+export const rotateKeys = withDefaultPlatform(strict.rotateKeys);
+export const saveSnapshot = withPositionalOption(strict.saveSnapshot, "signal");
+export const scheduleSnapshots = withPositionalOption(strict.scheduleSnapshots, "signal");
+export const startProxy = withDefaultPlatform(strict.startProxy);
+export const statusReader = withDefaultPlatform(strict.statusReader);
+export const upgradeCluster = withPositionalOption(strict.upgradeCluster, "signal");
+export const verifySnapshotFile = withPositionalOption(strict.verifySnapshotFile, "signal");
+export const writeSupportBundle = withDefaultPlatform(strict.writeSupportBundle);

@@ -1,0 +1,46 @@
+export { writeSupportBundle } from "./bundle/write-bundle.ts";
+export { changeSettings, readSharedSettings } from "./config/change-settings.ts";
+export { sharedSettingName, type SettingChanges } from "./config/proposal.ts";
+export { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "./credentials/certificates.ts";
+export {
+  listKubeconfigs,
+  renewKubeconfig,
+  revokeKubeconfigs,
+  type IssuedKubeconfig,
+} from "./credentials/kubeconfigs.ts";
+export { describeWait, readRotation, rotateKeys, type RotationOptions } from "./credentials/rotation.ts";
+export { exportSecretsKeys, readEncryptionStatus, type EncryptionStatus } from "./credentials/secrets-encryption.ts";
+export { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "./credentials/tokens.ts";
+export { deploymentOf } from "./deployment/deployment.ts";
+export { diagnoseHost } from "./doctor/diagnose.ts";
+export { diagnoseCluster } from "./doctor/diagnose-cluster.ts";
+export { beginMaintenance, endMaintenance, type MaintenanceOptions } from "./lifecycle/maintenance.ts";
+export { cancelUpgrade, upgradeCluster, type UpgradeOptions, type UpgradeOutcome } from "./lifecycle/upgrade.ts";
+export { addBareMaster } from "./members/bare-master.ts";
+export { addMember, promoteMember, removeMember, replaceMaster } from "./members/change-members.ts";
+export { transferLeadership } from "./members/move-leader.ts";
+export { differenceTitle, snapshotDifferences, type Difference } from "./snapshots/compare.ts";
+export { listSnapshots, type SnapshotListOptions } from "./snapshots/list.ts";
+export { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "./snapshots/save.ts";
+export type { ScheduleOptions } from "./snapshots/schedule-flags.ts";
+export { readBackupState, scheduleSnapshots } from "./snapshots/schedule.ts";
+export { clusterStatus, statusReader, type ClusterStatus } from "./status/collect.ts";
+export { memberProblems } from "./status/members.ts";
+export { continuousWindow, snapshotLine, type ScheduleReport } from "./status/snapshots.ts";
+export { startProxy, type ProxyEvent, type ProxyOptions, type RunningProxy } from "./proxy/proxy.ts";
+export { readVirtualIp, type VirtualIpStatus } from "./status/virtual-ip.ts";
+export { redact } from "./bundle/redact.ts";
+export { readClusterObject, readHosts, type NamedHostStatus } from "./cluster/objects.ts";
+export { cordonNode, drainNode } from "./nodes/drain.ts";
+export { componentsAndNodes } from "./status/api-status.ts";
+export { hostProblems } from "./status/host-problems.ts";
+export {
+  exportRecoveryKey,
+  readRecoveryKey,
+  type KeyReplacement,
+  type RecoveryExportOptions,
+} from "./credentials/recovery-key.ts";
+export { replaceExposedSecretsKey } from "./credentials/replaced-recovery-key.ts";
+export { recipientsLine } from "./status/backup-recipients.ts";
+export { acceptEmptyVolume, type AcceptEmptyOptions, type AcceptEmptyOutcome } from "./volumes/accept-empty.ts";
+export { readForecast, readForecastSummary } from "./forecast/read-forecast.ts";

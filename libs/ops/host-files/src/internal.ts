@@ -1,0 +1,114 @@
+export { certificateStates } from "./credentials/certificate-states.ts";
+export {
+  certificateLifetimeMs,
+  chainFor,
+  ensureCredentials,
+  kubeconfigText,
+  removeCredentialsOf,
+  requireKeyPair,
+  writeIfChanged,
+  writeKubeconfigs,
+} from "./credentials/certificates.ts";
+export { etcdTls, readTls, type ClientTls } from "./credentials/client-tls.ts";
+export {
+  apiServerNames,
+  identitiesOf,
+  kubeconfigOf,
+  serverCommonName,
+  workerIdentities,
+  type Identity,
+} from "./credentials/identities.ts";
+export { configFileOf, guardOf, hostGuardName, processesOf, type HostProcess } from "./processes/processes.ts";
+export {
+  isCertificateName,
+  isDnsName,
+  mergeSettings,
+  parseSettings,
+  requireFiles,
+  settingsFromFlags,
+} from "./settings/parse-settings.ts";
+export { digestOf, isDigest, sharedFileBytesMax, SharedFiles } from "./settings/shared-files.ts";
+export { validateSharedSettings } from "./settings/validate-shared.ts";
+export { localVirtualIpError } from "./settings/virtual-ip.ts";
+export {
+  advertisedApiPort,
+  clusterPaths,
+  etcdUrlOf,
+  hostPorts,
+  limits,
+  masterInSlot,
+  masterPorts,
+  networks,
+  newClusterSpec,
+  peerUrlOf,
+  readClusterSpec,
+  requireClusterSpec,
+  slotOf,
+  workerInSlot,
+  writeClusterSpec,
+  type ClusterPaths,
+  type ClusterSpec,
+  type MasterSpec,
+  type Runtime,
+  type WorkerSpec,
+} from "./specs/cluster-spec.ts";
+export {
+  hasNeverStarted,
+  inspectDataDirectory,
+  requireDataDirectory,
+  startCommands,
+  type DirectoryOf,
+  type SupervisedDirectory,
+} from "./specs/data-directory.ts";
+export { defaultDataDir, defaultDoctorDataDir, defaultHostDataDir, localDataDir } from "./specs/defaults.ts";
+export { desiredHostOf, idsOf, withHostChange, withNewIncarnation } from "./specs/desired-host.ts";
+export {
+  asFirstServer,
+  hostPaths,
+  ownEndpoint,
+  readHostSpec,
+  writeHostSpec,
+  type HostPaths,
+  type HostSpec,
+} from "./specs/host-spec.ts";
+export { observeStore, setStoreAside, writeStoreTag } from "./specs/store-directory.ts";
+export { membershipOf, memberStateOf, noMemberState, storedSettings } from "./specs/stored-state.ts";
+export {
+  bindAddress,
+  busyHealthPorts,
+  hasWorker,
+  hostTopology,
+  isLoopback,
+  managesNetwork,
+  supervisorPort,
+  usableVirtualIpUrl,
+  type HostOutline,
+} from "./topology/host-topology.ts";
+export { localTopology, namespaceName } from "./topology/local-topology.ts";
+export { isFree, isListening, requireFreePorts } from "./topology/ports.ts";
+export { topologyOf } from "./topology/topology-of.ts";
+export { containerLogDir, criEndpointOf, type Topology, type WorkerPlan } from "./topology/topology.ts";
+export {
+  caNames,
+  describeBundle,
+  fileSettings,
+  machineSettings,
+  rootCredentials,
+  type BundleManifest,
+} from "./specs/bundle.ts";
+export {
+  keyringDigest,
+  keyringName,
+  isRecoveryKey,
+  newSecretsKey,
+  parseKeyring,
+  publicHalfOf,
+  readKeyring,
+  readTrust,
+  secretsKeysIn,
+  secretsKeysName,
+  secretsKeysText,
+  trustDigest,
+  writeKeyring,
+} from "./credentials/keyring-files.ts";
+export { nodeFailoverMs } from "./settings/node-failover.ts";

@@ -1,0 +1,34 @@
+export { CommandError, commandPath, hasCommand, runCommand, tryCommand } from "./command.ts";
+export type { CommandOptions, CommandResult } from "./command.ts";
+export { dockerClient, dockerVersion, removeStalePidFile, startDockerEngine } from "./docker-engine.ts";
+export { ensureLocalImage, loadDockerImages, localImage, localPauseImage, withBusyboxArchive } from "./local-image.ts";
+export {
+  ctr,
+  importIntoContainerd,
+  importLocalImages,
+  privateEndpoint,
+  startContainerd,
+  stopContainerd,
+  systemCriEndpoint,
+} from "./containerd.ts";
+export type { PrivateContainerd } from "./containerd.ts";
+export { installCommand, installPackages, missingPackages, testPackages, workerPackages } from "./system-packages.ts";
+export { cniPluginDirs, findCniPluginDir, findStaticBusybox } from "./system-files.ts";
+export type { SystemPackage } from "./system-packages.ts";
+export {
+  bindMount,
+  isMountPoint,
+  makeSharedMount,
+  mountHugePages,
+  mountOf,
+  mountsBelow,
+  mountTmpfs,
+  removeMountedTree,
+  removeSelfBind,
+  unmountBelow,
+} from "./mounts.ts";
+export { PodCgroups, type QosClass } from "./pod-cgroups.ts";
+export { watchdogAttributes, watchdogName } from "./watchdog-attributes.ts";
+export { watchShutdown, type ShutdownWatch } from "./shutdown-watch.ts";
+export * from "./cgroup-stats.ts";
+export { bootIdOf, killPodProcesses, signalPodProcesses } from "./pod-processes.ts";

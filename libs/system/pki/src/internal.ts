@@ -1,0 +1,61 @@
+export {
+  ensureCa,
+  ensureCertificate,
+  ensureSigningKey,
+  keyPairPaths,
+  readKeyPair,
+  writeKeyPair,
+} from "./certificate-files.ts";
+export type { KeyPairPaths } from "./certificate-files.ts";
+export {
+  certificateExpiryMs,
+  certificateInfo,
+  coversNames,
+  isIssuedBy,
+  isMatchingPair,
+  isRenewalDue,
+  publicKeyPin,
+  serialNumberOf,
+  splitCertificates,
+  withChain,
+} from "./certificate-info.ts";
+export type { CertificateInfo } from "./certificate-info.ts";
+export {
+  createCa,
+  createCsr,
+  createSigningKey,
+  crossSign,
+  dayMs,
+  issueCertificate,
+  mayCrossSign,
+  parseCsr,
+  renewCa,
+  signApprovedCsr,
+  signCsr,
+} from "./certificates.ts";
+export type { CaRequest, CertificateNames, CertificateRequest, CsrInfo, KeyPair, Validity } from "./certificates.ts";
+export { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "./private-files.ts";
+export { readPolledFile } from "./polled-files.ts";
+export { watchFiles, watchKeyPair } from "./watch-files.ts";
+export type { FileWatcher, WatchOptions } from "./watch-files.ts";
+export { followSecureContext, trustEveryCa } from "./secure-context.ts";
+export { clientCertificateOf, ClientGuard, isRevokedBy, revokedFileBeside } from "./client-guard.ts";
+export type { ClientCertificate } from "./client-guard.ts";
+export {
+  addToLedger,
+  decodeLedger,
+  encodeLedger,
+  foldLedger,
+  ledgerEntryOf,
+  newestOfEach,
+  usableKubeconfigs,
+  ledgerPaths,
+  mergeLedgers,
+  parseLedgerEntries,
+  readLedger,
+  revokedSerials,
+} from "./ledger.ts";
+export type { LedgerEntry } from "./ledger.ts";
+export { chainOf, successorOf } from "./succession.ts";
+export type { Succession } from "./succession.ts";
+export { followTlsFiles, type TlsFiles } from "./tls-files.ts";
