@@ -106,7 +106,7 @@ export class MemberAccess {
 
   /** Like `view`, but it waits for a removed member to stop responding and for a new leader. */
   viewAfterChange(): Promise<ClusterView> {
-    return retry(() => this.view(), throughElection);
+    return retry(() => this.view(), throughElection, this.#platform.timers);
   }
 
   /** The response can be lost with the member, and then the member list decides. */
