@@ -13,3 +13,4 @@ export {
   Supervisor,
   SupervisorClient,
 } from "./compat/platform.ts";
+export type { SupervisorOptions } from "./compat/options.ts";
