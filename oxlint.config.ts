@@ -52,7 +52,7 @@ const folderOrders = {
   "libs/ops/host-plan": ["compat", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
   "libs/ops/archive": ["controller", "replay", "storage", "format", "catalog", "policy"],
   "libs/ops/console": ["server", "topics", "actions", "cluster"],
-  "libs/ops/supervisor": ["faults", "control", "lasting", "processes"],
+  "libs/ops/supervisor": ["compat", "faults", "control", "lasting", "processes"],
   "libs/ops/access": ["store", "admin", "api"],
   "libs/ops/host-files": ["compat", "processes", "credentials", "topology", "specs", "settings"],
   "libs/ops/host": ["compat", "run", "virtual-ip", "reconcile", "keys", "peers", "join", "machine"],
