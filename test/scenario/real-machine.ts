@@ -13,6 +13,8 @@ import { RealProcess } from "./real-process.ts";
 import { serviceCommand } from "./real-service.ts";
 import { RealSystem } from "./real-system.ts";
 
+const bash = ["bash", "-euo", "pipefail", "-O", "inherit_errexit", "-c"];
+const loadFunctions = 'for file in /files/*.sh; do . "$file"; done';
 const diskSize = "4g";
 const unitEnvironmentFile = "/etc/default/triarch";
 const environment = { TRIARCH_DATA_DIR: `${home}/data`, AWS_REGION: "us-east-1", AWS_EC2_METADATA_DISABLED: "true" };
@@ -53,9 +55,12 @@ export class RealMachine implements Machine {
     this.#host = host;
     this.#around = around;
     this.#activities = new RealActivities(host.machine, around.topology.runtime === "hollow");
-    this.system = new RealSystem(host.machine, around.topology, async () => {
-      await this.#turnOff(() => host.machine.shutDown());
-      await this.#turnOn(() => host.machine.powerOn());
+    this.system = new RealSystem(host.machine, around.topology, {
+      reboot: async () => {
+        await this.#turnOff(() => host.machine.shutDown());
+        await this.#turnOn(() => host.machine.powerOn());
+      },
+      shell: (text, variables) => this.#start([...assignments(variables), ...bash, `${loadFunctions}; ${text}`], true),
     });
   }
 

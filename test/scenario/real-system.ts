@@ -2,14 +2,16 @@ import type { LabMachine } from "@triarch/lab";
 import type { OperatingSystem, SystemService, Topology, Undo } from "@triarch/scenario";
 
 export class RealSystem implements OperatingSystem {
-  readonly reboot: () => Promise<void>;
+  readonly reboot: OperatingSystem["reboot"];
+  readonly shell: OperatingSystem["shell"];
   readonly #machine: LabMachine;
   readonly #topology: Topology;
 
-  constructor(machine: LabMachine, topology: Topology, reboot: () => Promise<void>) {
+  constructor(machine: LabMachine, topology: Topology, { reboot, shell }: Pick<OperatingSystem, "reboot" | "shell">) {
     this.#machine = machine;
     this.#topology = topology;
     this.reboot = reboot;
+    this.shell = shell;
   }
 
   async removeAddress(): Promise<Undo> {

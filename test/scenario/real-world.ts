@@ -2,9 +2,9 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { assert, systemClock, systemTimers } from "@triarch/base";
-import { home, Lab, type Disk, type Software } from "@triarch/lab";
+import { home, hostPackages, Lab, type Disk, type Software } from "@triarch/lab";
 import { systemPlatform } from "@triarch/platform";
-import type { Scenario, Topology, World } from "@triarch/scenario";
+import type { Scenario, World } from "@triarch/scenario";
 import { portsServing } from "../hosts/port-access.ts";
 import { openFirewall } from "../lab/firewalls.ts";
 import { HostLab } from "../lab/host-lab.ts";
@@ -21,9 +21,10 @@ mkdir -p "/srv/$1" && exec mount --bind "/srv/$1" "$2"
 END
 chmod +x /usr/sbin/mount.nfs`;
 
-/** Hollow kubelets leave the engine idle. */
-export function softwareOf({ runtime, firewall }: Topology): Software {
-  return { runtime: runtime === "hollow" ? "docker" : runtime, firewall };
+/** Hollow kubelets leave the engine idle, and the machines of a script do without one. */
+export function softwareOf({ topology: { runtime, firewall }, script }: Scenario): Software {
+  if (script === undefined) return { runtime: runtime === "hollow" ? "docker" : runtime, firewall };
+  return { runtime: runtime === "hollow" ? undefined : runtime, firewall, packages: [...hostPackages, "jq"] };
 }
 
 export async function createRealWorld(scenario: Scenario, results: string): Promise<World & AsyncDisposable> {
@@ -31,12 +32,17 @@ export async function createRealWorld(scenario: Scenario, results: string): Prom
   const lab = await Lab.create({ network: topology.network, isRouter: true });
   const hosts = new HostLab(lab);
   const providers = join(lab.folder, "providers");
+  const shared = join(lab.folder, "shared");
+  await mkdir(shared);
   const bucket = new RealBucket();
   if (usesBucket(scenario)) await bucket.start(lab);
   const prepare = async (disk: Disk): Promise<void> => {
     await prepareDisks(disk);
     await bucket.storeCredentials(disk);
     await disk.share(providers, providersDir);
+    if (scenario.script === undefined) return;
+    await disk.share(join(import.meta.dirname, "cases/files"), "/files");
+    await disk.share(shared, "/shared", "rw");
   };
   const machines: RealMachine[] = [];
   const unused = addresses();
@@ -55,7 +61,7 @@ export async function createRealWorld(scenario: Scenario, results: string): Prom
       assert(address !== undefined, "the subnet has an unused address");
       const logsFolder = join(results, name);
       await mkdir(logsFolder);
-      const host = await hosts.addHost(name, address, { ...softwareOf(topology), version: "none", prepare });
+      const host = await hosts.addHost(name, address, { ...softwareOf(scenario), version: "none", prepare });
       const machine = new RealMachine(host, { topology, logsFolder, packages: hosts.packages });
       machines.push(machine);
       await openFirewall(host, topology.firewall);

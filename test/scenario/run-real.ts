@@ -12,7 +12,7 @@ import { softwareOf } from "./real-world.ts";
 
 /** The scenario's own process has no network. */
 async function download(scenario: Scenario): Promise<void> {
-  await imageWith(softwareOf(scenario.topology));
+  await imageWith(softwareOf(scenario));
   if (scenario.topology.version === "released") await buildRelease();
   if (!usesBucket(scenario)) return;
   const { withoutSeaweed } = await import("../recovery/seaweed.ts");

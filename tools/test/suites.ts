@@ -76,6 +76,7 @@ const hosts = [...programs, "apps/{controller-manager,kube-proxy,kubelet,node-gu
 /** Hosts run a scheduler too, but `cluster`, `scheduling` and `operations` would show a fault in it. */
 const notScheduling = "!libs/control/scheduling";
 const everything = ["apps/*", "libs/base", "libs/*/*"];
+const integrationCase = "test/scenario/cases/vpn-restarts.scenario";
 const guides = ["docs/**/*", "README.md"];
 
 /** Two packages have a `tsc`. The other is there for its API. */
@@ -206,7 +207,7 @@ const namedSuites: readonly Suite[] = [
     ...integration,
     name: "lab",
     requires: withLab,
-    files: ["test/lab/*.test.ts"],
+    files: ["test/lab/*.test.ts", integrationCase],
     exercises: everything,
     reads: guides,
     budgetMinutes: 6,
@@ -247,6 +248,14 @@ const namedSuites: readonly Suite[] = [
   },
 
   { ...long, name: "long-addons", files: ["test/addons/**/*.long.ts"], budgetMinutes: 60 },
+  {
+    ...long,
+    name: "long-cases",
+    files: ["test/scenario/cases/*.scenario"],
+    except: [integrationCase],
+    budgetMinutes: 120,
+  },
+  { ...long, name: "long-findings", files: ["test/scenario/findings/*"], requires: [], cores: 1, budgetMinutes: 60 },
   { ...long, name: "long-cluster", files: ["test/{cluster,drills}/**/*.long.ts"], budgetMinutes: 90 },
   { ...long, name: "long-hosts", files: ["test/hosts/**/*.long.ts"], budgetMinutes: 120 },
   { ...long, name: "long-install", files: ["test/{install,docs}/**/*.long.ts"], budgetMinutes: 180 },

@@ -9,6 +9,7 @@ import { ProcessGroup, type GroupResult, type WaitOptions } from "./process-grou
 const compileCache = join(import.meta.dirname, "../../node_modules/.cache/triarch");
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 const host = [`--import=${import.meta.resolve("./host/module-hooks.ts")}`, join(import.meta.dirname, "host/main.ts")];
+const scenarioProgram = join(import.meta.dirname, "../../test/scenario/test-file.ts");
 const defaultLeakGraceMs = 15_000;
 const hostExitMs = 15_000;
 
@@ -78,7 +79,8 @@ export class TestProcess {
       // tap would remove a `t.testdir()` before the teardown that closes whatever writes to it.
       TAP_SAVE_FIXTURE: "1",
     };
-    const program = [...node, ...(isShared ? host : [file])];
+    const interpreter = file.endsWith(".scenario") ? [scenarioProgram] : [];
+    const program = [...node, ...(isShared ? host : [...interpreter, file])];
     const command = hasOwnNetwork ? inOwnNetwork(program) : program;
     return { group: new ProcessGroup(command, { cwd, env, hasRequests: isShared }), leakCheck };
   }

@@ -23,7 +23,8 @@ export function variedForLab({ topology, writers, rounds }: Scenario, seed: numb
 }
 
 /** The words of its file that the simulation cannot carry out. */
-export function partsNeedingLab({ topology: { network, firewall, runtime }, rounds }: Scenario): string[] {
+export function partsNeedingLab({ topology: { network, firewall, runtime }, rounds, script }: Scenario): string[] {
+  if (script !== undefined) return ["script"];
   const simulated = formatChosen(parseChosen([], machineChoices));
   const choices = formatChosen({ network, firewall, runtime }).filter((word) => !simulated.includes(word));
   const kinds = rounds.flat().map(({ kind }) => kind);

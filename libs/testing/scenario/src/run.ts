@@ -12,6 +12,7 @@ import { checkRetiredKeys } from "./checks/retired-keys.ts";
 import { checkRevocations, serverPorts } from "./checks/revocations.ts";
 import { runRound } from "./round.ts";
 import type { Scenario } from "./scenario.ts";
+import { runScript } from "./script/run-script.ts";
 import { Cloud } from "./site/cloud.ts";
 import { converge } from "./site/operator.ts";
 import { setUp } from "./site/set-up.ts";
@@ -41,6 +42,7 @@ export async function runScenario(
 ): Promise<void> {
   const { topology, rounds } = scenario;
   const site = new Site(world, scenario, trace);
+  if (scenario.script !== undefined) return runScript(site, scenario.script);
   const cloud = new Cloud(site);
   await setUp(site);
   const writer = new Writer(site);

@@ -13,13 +13,15 @@ import {
   type Topology,
   type WriterSpec,
 } from "./scenario.ts";
+import { parseStatements } from "./script/parse.ts";
 import { conflict, kindOf } from "./steps/kinds.ts";
 
 export function formatStep({ kind, parameters }: Step): string {
   return [kind, ...formatChosen(parameters)].join(" ");
 }
 
-export function formatScenario({ topology, writers, rounds }: Scenario): string {
+export function formatScenario({ topology, writers, rounds, script }: Scenario): string {
+  if (script !== undefined) return script.source;
   const writerLines = writers.map((parameters) => [{ kind: "writer", parameters }]);
   const lines = [[{ kind: "cluster", parameters: topology }], ...writerLines, ...rounds].map((steps) =>
     steps.map(formatStep).join(" & "),
@@ -29,10 +31,26 @@ export function formatScenario({ topology, writers, rounds }: Scenario): string 
 
 /** @throws Error with the line and the valid values */
 export function parseScenarioFile(text: string): Scenario {
+  const lines = text.split(/\r\n?|\n/);
+  const scriptLine = lines.findIndex((line) => line.trim() === "script") + 1;
+  if (scriptLine === 0) return parseRounds(lines);
+  const scenario = parseRounds(lines.slice(0, scriptLine - 1));
+  const { standby, failover, backups } = scenario.topology;
+  if (scenario.rounds.length > 0 || scenario.writers.length > 0 || standby || failover || backups === "disk") {
+    const parts = "rounds, writers, standby, failover and backups=disk";
+    throw new Error(`line ${scriptLine}: a script forms its own cluster; remove ${parts}`);
+  }
+  return {
+    ...scenario,
+    script: { source: text, statements: parseStatements(lines.slice(scriptLine), scriptLine + 1) },
+  };
+}
+
+function parseRounds(lines: readonly string[]): Scenario {
   let topology: Topology | undefined;
   const writers: WriterSpec[] = [];
   const rounds: Step[][] = [];
-  for (const [index, commented] of text.split(/\r\n?|\n/).entries()) {
+  for (const [index, commented] of lines.entries()) {
     const line = commented.replace(/#.*/, "").trim();
     if (line === "") continue;
     const [first, ...words] = line.split(/\s+/);

@@ -1,6 +1,7 @@
 // A scenario is data: a topology, and rounds of steps. The steps of a round overlap. After each round, the operator brings
 // the cluster back to health, and every promise is checked.
 import type { Chosen } from "./choices.ts";
+import type { Script } from "./script/script.ts";
 
 /** Every cluster also has three voters, an agent, a pool and a workload, and in one subnet a virtual IP. */
 export const layoutChoices = {
@@ -44,4 +45,6 @@ export interface Scenario {
   readonly topology: Topology;
   readonly writers: readonly WriterSpec[];
   readonly rounds: readonly (readonly Step[])[];
+  /** In place of the writers, the rounds and the usual hosts. It forms its own cluster. */
+  readonly script?: Script;
 }

@@ -87,6 +87,8 @@ export interface Machine {
 export type SystemService = "firewall" | "network" | "runtime";
 
 export interface OperatingSystem {
+  /** Starts bash in the home folder. It stops at the first command that fails. */
+  shell(text: string, variables: Readonly<Record<string, string>>): Process;
   reboot(): Promise<void>;
   /** Takes the private interface down. */
   removeAddress(): Promise<Undo>;

@@ -1,5 +1,5 @@
 // A machine with a server or an agent, as its operator sees it: a service, a command line and an API address.
-import { messageOf } from "@triarch/base";
+import { assertDefined, messageOf } from "@triarch/base";
 import type { Time } from "../time.ts";
 import { expect } from "../violation.ts";
 import type { Certificate, Fault, Machine, Process, Request, Response, Undo, World } from "../world.ts";
@@ -109,6 +109,13 @@ export class Host {
   async attempt(args: readonly string[], seconds = commandSecondsMax): Promise<Process> {
     const command = this.machine.launch(args);
     await this.#awaitExit(command, seconds);
+    return command;
+  }
+
+  /** Runs shell commands, which needs the lab. */
+  async shell(text: string, variables: Readonly<Record<string, string>>): Promise<Process> {
+    const command = assertDefined(this.machine.system, "the machine has a shell").shell(text, variables);
+    await this.#awaitExit(command, commandSecondsMax);
     return command;
   }
 

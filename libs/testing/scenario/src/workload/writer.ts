@@ -6,6 +6,7 @@ import { ledgerPath } from "./write-log.ts";
 
 const pauseSeconds = { real: 0.3, slow: 0.6 };
 const resources = ["configmaps", "secrets"];
+const failuresKept = 20;
 const labels = { written: "yes" };
 export const selector = "labelSelector=written";
 
@@ -31,6 +32,8 @@ export class Writer {
   acknowledged = 0;
   /** The longest time without an acknowledgement since `start`. */
   longestPauseSeconds = 0;
+  /** The first writes since `start` that have failed on a server to which the scenario had done nothing. */
+  failures: string[] = [];
   readonly #site: Site;
   readonly #staleReads: string[] = [];
   #isWanted = false;
@@ -40,10 +43,15 @@ export class Writer {
     this.#site = site;
   }
 
+  get isRunning(): boolean {
+    return this.#isWanted;
+  }
+
   start(): void {
     if (this.#isWanted) return;
     this.#isWanted = true;
     this.longestPauseSeconds = 0;
+    this.failures = [];
     this.#running = this.#run();
   }
 
@@ -75,8 +83,14 @@ export class Writer {
     const name = this.#site.newName(kind);
     const path = `${ledgerPath}/${kind}s`;
     model.writes.sent(name);
+    const wasReady = server.isReady;
     const created = await server.request("POST", path, { metadata: { name, labels }, data: { value: btoa(name) } });
-    if (created.statusCode !== 201) return false;
+    if (created.statusCode !== 201) {
+      const isSpared = wasReady && server.isReady && server.troubles.every(({ untilMs }) => untilMs !== Infinity);
+      if (isSpared && this.failures.length < failuresKept)
+        this.failures.push(`${server.name} at ${time.seconds.toFixed(1)} s: ${created.statusCode} ${created.text}`);
+      return false;
+    }
     model.writes.acknowledged(name, time.seconds);
     this.acknowledged++;
     if ((await reader.request("GET", `${path}/${name}`)).statusCode === 404)

@@ -1,3 +1,0 @@
-import { integrationCase, testCases } from "./cases.ts";
-
-testCases([integrationCase]);

@@ -1,3 +1,0 @@
-import { longCases, testCases } from "./cases.ts";
-
-testCases(longCases);
