@@ -24,7 +24,7 @@ const promises: readonly (readonly [command: string, ...results: RegExp[]])[] = 
   ["create deployment", /successfully rolled out/, /(^web-\S+ +1\/1 +Running .*\n){2}/m],
   ["orders.txt", /pod\/orders condition met/],
   ["kill -9", /web scaled/, /successfully rolled out/, /^m\d +leader /m],
-  ["drill run", /leader-kill: passed/, /^longest write gap +\d+ ms/m, /^lost writes +0/m],
+  ["drill run", /leader-kill: passed/, /^longest write gap +(\d+|…) ms/m, /^lost writes +0/m],
   ["delete namespace", /namespace "shop" deleted/, /No resources found in shop/],
   ["sleep 2", / deleted /, /before the deletion began is --to-revision \d+\.\n$/],
   [

@@ -13,6 +13,7 @@ import { needs, needsContainers, needsKubectl } from "../support/requirements.ts
 import { until } from "../support/until.ts";
 import { startExtension } from "./extension.ts";
 import { Lab } from "./lab.ts";
+import { healthy } from "./servers.ts";
 import { patienceMs, type TestHost } from "./test-host.ts";
 import { startWriter } from "./writer.ts";
 
@@ -142,20 +143,18 @@ t.test(
       [],
       `none of ${acknowledged.length} acknowledged writes is lost`,
     );
-    const { members, problems } = await s4.status();
+    // A report of a host that has just started may still say that its kube-proxy has not synced.
+    const { members } = await healthy(s4, 3);
     t.same(
       members.map(({ name }) => name),
       ["s2", "s3", "s4"],
     );
-    t.same(problems, []);
     await s4.kubectl("scale", "deployment", "hello", "--replicas=3");
     t.match(await s4.kubectl("rollout", "status", "deployment/hello"), "successfully rolled out");
     await s3.triarch("snapshot", "save", "backup.db");
     t.match(await s3.triarch("snapshot", "status", "backup.db"), "REVISION");
     t.equal((await s2.try("drill", "run", "leader-kill")).exitCode, 2, "a remote drill needs confirmation");
-    t.match(JSON.parse(await s2.triarch("drill", "run", "leader-kill", "--yes", "-o", "json")), {
-      passed: true,
-      lostWrites: 0,
-    });
+    const drill = await s2.try("drill", "run", "leader-kill", "--yes");
+    t.match(drill, { exitCode: 0, stdout: /leader-kill: passed[^]*^lost writes +0/m });
   },
 );

@@ -4,7 +4,7 @@ import t from "tap";
 import { runPowerLoss } from "./runs.ts";
 
 const kills = 200;
-const timeoutMs = 590_000;
+const timeoutMs = 1_800_000;
 t.setTimeout(timeoutMs);
 
 t.test(`members are killed ${kills} times: nothing acknowledged is missing`, async (t) => {

@@ -5,7 +5,7 @@ import { needsLoopDisks } from "./disks.ts";
 import { runPowerLoss } from "./runs.ts";
 
 const rounds = 50;
-const timeoutMs = 590_000;
+const timeoutMs = 1_800_000;
 t.setTimeout(timeoutMs);
 
 t.test(

@@ -31,12 +31,16 @@ export function mismatchOf(
       const wanted = onOneLine(expand(expectation.text, variables));
       if (onOneLine(stdout) !== wanted) return `its output is not "${wanted}"`;
     } else if (expectation.kind === "matches" || expectation.kind === "lacks") {
-      const pattern = patternOf(expand(expectation.text, variables, (value) => RegExp.escape(value)));
+      const pattern = patternOf(expand(expectation.text, variables, literally));
       const isFound = pattern.test(output);
       if (isFound !== (expectation.kind === "matches")) return `its output ${isFound ? "has" : "lacks"} ${pattern}`;
     }
   }
   return undefined;
+}
+
+function literally(value: string): string {
+  return value.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
 function onOneLine(text: string): string {
