@@ -21,30 +21,40 @@ await kubectl(cluster, "create secret generic pin --from-literal=pin=first");
 await copyFile(cluster.kubeconfig, cluster.file("old"));
 const withOldKubeconfig = async (): Promise<number> =>
   (await cluster.kubectl(["--kubeconfig", cluster.file("old"), "get", "ns"])).exitCode;
+/** For the subcommands of `snapshot` that take no data directory. */
+const offline = async (...args: string[]): Promise<string> =>
+  must(args.join(" "), await runProgram(process.execPath, [triarchProgram(top), "snapshot", ...args]));
 
 t.test("save, get and diff", async (t) => {
-  must("keygen", await runProgram(process.execPath, [triarchProgram(top), "snapshot", "keygen", KEY]));
+  await offline("keygen", KEY);
   await cluster.mustTriarch(["snapshot", "save", bundle, "--bundle", "--key-file", KEY]);
   await cluster.mustTriarch(["snapshot", "check", bundle, "--key-file", KEY]);
   await writeFile(BACKUP, "older");
   t.match((await cluster.triarch(["snapshot", "save", BACKUP, "--compress"])).stderr, "replaced the existing");
   t.match((await cluster.triarch(["snapshot", "save", BACKUP, "--bundle"])).stderr, "must be encrypted");
-  const get = await runProgram(process.execPath, [
-    triarchProgram(top),
-    "snapshot",
-    "get",
-    BACKUP,
-    "cm",
-    "kept",
-    "-o",
-    "yaml",
-  ]);
-  t.match(get.stdout, 'a: "yes"');
+  t.match(await offline("get", BACKUP, "cm", "kept", "-o", "yaml"), 'a: "yes"');
   await kubectl(cluster, "create configmap late");
   await kubectl(cluster, 'patch secret pin -p {"stringData":{"pin":"second"}}');
   const diff = await cluster.mustTriarch(["snapshot", "diff", BACKUP]);
   t.match(diff, "+ configmaps default/late");
   t.match(diff, '~ secrets default/pin\n    .data.pin: "(hidden)" -> "(hidden)"');
+});
+
+t.test("get, diff and restore keep every digit of an integer that a double cannot hold", async (t) => {
+  const [saved, changed, file] = ["1790000000123456789", "1790000000123456790", cluster.file("int64.db")];
+  const big = (command: string) => kubectl(cluster, `-n big ${command}`);
+  const setDeadline = (value: string) => big(`patch job a -p {"spec":{"activeDeadlineSeconds":${value}}}`);
+  await big("create namespace big");
+  await big("create job a --image=a");
+  await setDeadline(saved);
+  await cluster.mustTriarch(["snapshot", "save", file]);
+  for (const output of ["json", "yaml"]) t.match(await offline("get", file, "jobs", "-o", output), saved, output);
+  await setDeadline(changed);
+  t.match(await cluster.mustTriarch(["snapshot", "diff", file]), `${saved} -> ${changed}`);
+  t.match(await cluster.mustTriarch(["snapshot", "diff", file, "-o", "json"]), `"before": ${saved}`);
+  await big("delete job a");
+  await cluster.mustTriarch(["snapshot", "restore", file, "--namespace", "big"]);
+  t.equal(await big("get job a -o jsonpath={.spec.activeDeadlineSeconds}"), saved);
 });
 
 t.test("a running master is protected by its lock alone", async (t) => {
