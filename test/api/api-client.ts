@@ -20,6 +20,7 @@ export const patchTypes = {
   strategic: "application/strategic-merge-patch+json",
   apply: "application/apply-patch+yaml",
 } as const;
+export type PatchType = keyof typeof patchTypes;
 
 export class ApiClient {
   readonly server: ApiProcess;
@@ -85,7 +86,7 @@ export class ApiClient {
     return this.must("PUT", path, object);
   }
 
-  patch(path: string, patch: JsonValue, type: keyof typeof patchTypes = "merge"): Promise<JsonObject> {
+  patch(path: string, patch: JsonValue, type: PatchType = "merge"): Promise<JsonObject> {
     return this.must("PATCH", path, patch, { "content-type": patchTypes[type] });
   }
 

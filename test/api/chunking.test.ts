@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient, ApiResponse } from "./api-client.ts";
-import { nameOf } from "./api-operations.ts";
+import { nameOf } from "./objects.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
 

@@ -2,8 +2,8 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import { type ApiClient, patchTypes } from "./api-client.ts";
-import { nameOf, updateLatest, versionOf } from "./api-operations.ts";
-import { aggregatedType, isDiscovered } from "./api-parts.ts";
+import { nameOf, updateLatest, versionOf } from "./objects.ts";
+import { aggregatedType, isDiscovered } from "./discovered.ts";
 import { conformance, type TestCase } from "./conformance.ts";
 import { anySchema, define, definitions, type Definition, type DefinitionOptions, undefine } from "./definitions.ts";
 import type { WatchStream } from "./watch-stream.ts";
@@ -206,8 +206,7 @@ await conformance(
         name: "should include custom resource definition resources in discovery documents",
         steps: (t, api) =>
           isDiscovered(t, api, {
-            group: "apiextensions.k8s.io",
-            version: "v1",
+            apiVersion: "apiextensions.k8s.io/v1",
             resource: "customresourcedefinitions",
             kind: "CustomResourceDefinition",
             namespaced: false,
@@ -218,10 +217,7 @@ await conformance(
     "CustomResourceDefinition Watch": [
       { name: "CustomResourceDefinition Watch watch on custom resource definition objects", steps: watched },
     ],
-    AggregatedDiscovery: [
-      { name: "should support aggregated discovery interface for CRDs", steps: inDiscovery },
-      { name: "should support raw aggregated discovery request for CRDs", steps: inDiscovery },
-    ],
+    AggregatedDiscovery: [{ name: "should support aggregated discovery interface for CRDs", steps: inDiscovery }],
     FieldValidation: [
       {
         name: "should create/apply a valid CR for CRD with validation schema",

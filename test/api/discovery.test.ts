@@ -2,8 +2,8 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf } from "./api-operations.ts";
-import { aggregatedType } from "./api-parts.ts";
+import { nameOf } from "./objects.ts";
+import { aggregatedType } from "./discovered.ts";
 import { conformance } from "./conformance.ts";
 
 type Objects = readonly JsonObject[];
@@ -30,22 +30,7 @@ const wanted: readonly (readonly [group: string, version: string, resource: stri
   ["storage.k8s.io", "v1", "csinodes"],
 ];
 
-async function aggregated(t: Test, api: ApiClient): Promise<void> {
-  const items: JsonObject[] = [];
-  for (const path of ["/api", "/apis"]) {
-    const { code, body, headers } = await api.call("GET", path, undefined, { accept: aggregatedType });
-    t.hasStrict(
-      [code, body["kind"], body["apiVersion"]],
-      [200, "APIGroupDiscoveryList", "apidiscovery.k8s.io/v2"],
-      path,
-    );
-    t.match(headers["content-type"], /g=apidiscovery\.k8s\.io;v=v2;as=APIGroupDiscoveryList/);
-    items.push(...(body["items"] as Objects));
-  }
-  hasAllWanted(t, items);
-}
-
-function hasAllWanted(t: Test, items: Objects, where: (group: string) => boolean = () => true): void {
+function hasAllWanted(t: Test, items: Objects, where: (group: string) => boolean): void {
   for (const [group, version, resource] of wanted.filter(([group]) => where(group))) {
     const found = items.find((item) => nameOf(item) === group);
     const inVersion = (found?.["versions"] as Objects | undefined)?.find((item) => item["version"] === version);
@@ -67,7 +52,8 @@ async function acceptHeaders(t: Test, api: ApiClient): Promise<void> {
       `${aggregatedType},application/json`,
       `application/json;q=0.5,${aggregatedType}`,
     ]) {
-      const { headers, body } = await api.call("GET", path, undefined, { accept });
+      const { code, headers, body } = await api.call("GET", path, undefined, { accept });
+      t.same([code, body["apiVersion"]], [200, "apidiscovery.k8s.io/v2"]);
       t.match(
         [headers["content-type"], body["kind"]],
         [new RegExp(group.replaceAll(".", "\\.")), "APIGroupDiscoveryList"],
@@ -123,14 +109,10 @@ async function version(t: Test, api: ApiClient): Promise<void> {
   t.match([major, minor], [/^[1-9]$/, /^\d+$/]);
 }
 
-async function secureService(t: Test, api: ApiClient): Promise<void> {
-  const service = await api.get("/api/v1/namespaces/default/services/kubernetes");
-  t.hasStrict(service, { spec: { ports: [{ name: "https", port: 443 }] } });
-}
-
 /** Both name the same addresses and ports. */
 async function ownEndpoints(t: Test, api: ApiClient): Promise<void> {
-  await secureService(t, api);
+  const service = await api.get("/api/v1/namespaces/default/services/kubernetes");
+  t.hasStrict(service, { spec: { ports: [{ name: "https", port: 443 }] } });
   const { subsets } = (await api.get("/api/v1/namespaces/default/endpoints/kubernetes")) as {
     readonly subsets?: readonly { readonly addresses: Objects; readonly ports: Objects }[];
   };
@@ -172,7 +154,6 @@ async function noTable(t: Test, api: ApiClient): Promise<void> {
 
 await conformance({
   AggregatedDiscovery: [
-    { name: "should support aggregated discovery interface", steps: aggregated },
     { name: "should support raw aggregated discovery endpoint Accept headers", steps: acceptHeaders },
   ],
   Discovery: [
@@ -180,10 +161,7 @@ await conformance({
     { name: "should validate PreferredVersion for each APIGroup", steps: preferredVersions },
   ],
   "server version": [{ name: "should find the server version", steps: version }],
-  "API Server": [
-    { name: "should provide secure master service", steps: secureService },
-    { name: "should have Endpoints and EndpointSlices pointing to API Server", steps: ownEndpoints },
-  ],
+  "API Server": [{ name: "should have Endpoints and EndpointSlices pointing to API Server", steps: ownEndpoints }],
   "Servers with support for Table transformation": [
     { name: "should return a 406 for a backend which does not implement metadata", steps: noTable },
   ],

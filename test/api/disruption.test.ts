@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { changeByPatch, merged, nameOf, updateLatest } from "./api-operations.ts";
+import { changeByPatch, merged, nameOf, updateLatest } from "./objects.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";

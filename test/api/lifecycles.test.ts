@@ -1,19 +1,17 @@
-// The lifecycles of namespaces, Services, Endpoints and nodes, without controllers.
+// The steps of lifecycles that are peculiar to one kind, without controllers. api-operations.test.ts has the common ones.
+import { readFile } from "node:fs/promises";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { changeByPatch, nameOf, versionOf } from "./api-operations.ts";
+import { changeByPatch, merged, nameOf, updateLatest } from "./objects.ts";
 import { conformance } from "./conformance.ts";
-import type { WatchStream } from "./watch-stream.ts";
+import { newEvent, signingRequest } from "./stored-kinds.ts";
 
 const metadataOf = (object: JsonObject): JsonObject => object["metadata"] as JsonObject;
 const withMetadata = (object: JsonObject, more: JsonObject): JsonObject => ({
   ...object,
   metadata: { ...metadataOf(object), ...more },
 });
-const gone = async (t: Test, api: ApiClient, path: string): Promise<void> => {
-  t.equal((await api.call("GET", path)).code, 404, `${path} is gone`);
-};
 
 async function namespacePatch(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const path = `/api/v1/namespaces/${namespace}`;
@@ -69,84 +67,16 @@ async function namespaceFinalizer(t: Test, api: ApiClient, namespace: string): P
   t.same((removed["spec"] as JsonObject)["finalizers"], ["kubernetes"]);
 }
 
-/** Watches one namespace, from the resourceVersion of a list of all namespaces. */
-async function watchFromList(
-  api: ApiClient,
-  namespace: string,
-  resource: string,
-  labelSelector: string,
-): Promise<WatchStream> {
-  const list = await api.get(`/api/v1/${resource}?labelSelector=${encodeURIComponent(labelSelector)}`);
-  const resourceVersion = String(versionOf(list));
-  return api.watch(`/api/v1/namespaces/${namespace}/${resource}`, { labelSelector, resourceVersion });
-}
-
-const services = (namespace: string): string => `/api/v1/namespaces/${namespace}/services`;
-
 async function serviceStatus(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const path = `${services(namespace)}/test-service`;
-  const watch = await watchFromList(api, namespace, "services", "test-service-static=true");
-  try {
-    const labels = { "test-service-static": "true" };
-    const ports = [{ name: "http", protocol: "TCP", port: 80, targetPort: 80 }];
-    const spec = { type: "LoadBalancer", ports, loadBalancerClass: "example.com/internal-vip" };
-    await api.create(services(namespace), {
-      apiVersion: "v1",
-      kind: "Service",
-      metadata: { name: "test-service", labels },
-      spec,
-    });
-    t.hasStrict(await watch.next(), { type: "ADDED", object: { metadata: { name: "test-service", labels } } });
-    t.same((await api.get(`${path}/status`))["status"], { loadBalancer: {} });
-    const patch = {
-      metadata: { annotations: { patchedstatus: "true" } },
-      status: { loadBalancer: { ingress: [{ ip: "203.0.113.1" }] } },
-    };
-    t.hasStrict(await api.patch(`${path}/status`, patch), patch, "patched");
-    t.hasStrict(await watch.next(), { type: "MODIFIED", object: patch });
-    const condition = {
-      type: "StatusUpdate",
-      status: "True",
-      reason: "E2E",
-      message: "Set from e2e test",
-      // This is how Go clients serialize an unset time.
-      lastTransitionTime: null,
-    };
-    const current = await api.get(path);
-    const next = { ...current, status: { ...(current["status"] as JsonObject), conditions: [condition] } };
-    t.hasStrict(await api.update(`${path}/status`, next), { status: { conditions: [condition] } }, "updated");
-    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { ...patch, status: { conditions: [condition] } } });
-    // This is how Go clients serialize a Service that has only a label.
-    const labelled = { metadata: { labels: { "test-service": "patched" } }, spec: {}, status: { loadBalancer: {} } };
-    t.hasStrict(await changeByPatch(t, api, path, labelled, "strategic"), { ...labelled, spec, status: patch.status });
-    t.hasStrict(await watch.next(), {
-      type: "MODIFIED",
-      object: { metadata: { labels: { "test-service": "patched" } } },
-    });
-    await api.delete(path);
-    t.hasStrict(await watch.next(), {
-      type: "DELETED",
-      object: { metadata: { name: "test-service", namespace, labels } },
-    });
-  } finally {
-    watch.close();
-  }
-}
-
-async function serviceCollection(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const make = (name: string, type: string, label: string): Promise<JsonObject> =>
-    api.create(services(namespace), {
-      apiVersion: "v1",
-      kind: "Service",
-      metadata: { name, labels: { [label]: "true" } },
-      spec: { type, ports: [{ port: 80, protocol: "TCP" }] },
-    });
-  await make("e2e-svc-a", "ClusterIP", "e2e-collection");
-  await make("e2e-svc-b", "ClusterIP", "e2e-collection");
-  await make("e2e-svc-c", "ClusterIP", "other");
-  t.equal((await api.list(services(namespace))).length, 3);
-  await api.delete(`${services(namespace)}?labelSelector=e2e-collection%3Dtrue`);
-  t.same((await api.list(services(namespace))).map(nameOf), ["e2e-svc-c"]);
+  const services = `/api/v1/namespaces/${namespace}/services`;
+  const spec = { type: "LoadBalancer", ports: [{ port: 80 }], loadBalancerClass: "example.com/internal-vip" };
+  await api.create(services, { metadata: { name: "a" }, spec });
+  t.same((await api.get(`${services}/a/status`))["status"], { loadBalancer: {} });
+  const status = { loadBalancer: { ingress: [{ ip: "203.0.113.1" }] } };
+  await api.patch(`${services}/a/status`, { status });
+  // This is how Go clients serialize a Service that has only a label.
+  const labelled = { metadata: { labels: { a: "patched" } }, spec: {}, status: { loadBalancer: {} } };
+  t.hasStrict(await changeByPatch(t, api, `${services}/a`, labelled, "strategic"), { ...labelled, spec, status });
 }
 
 async function serviceEverywhere(t: Test, api: ApiClient): Promise<void> {
@@ -156,66 +86,78 @@ async function serviceEverywhere(t: Test, api: ApiClient): Promise<void> {
   t.ok(found);
 }
 
-async function endpointsLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const collection = `/api/v1/namespaces/${namespace}/endpoints`;
-  const path = `${collection}/testservice`;
-  const watch = await watchFromList(api, namespace, "endpoints", "test-endpoint-static=true");
-  try {
-    const object = {
-      apiVersion: "v1",
-      kind: "Endpoints",
-      metadata: { name: "testservice", labels: { "test-endpoint-static": "true" } },
-      subsets: [{ addresses: [{ ip: "10.0.0.24" }], ports: [{ name: "http", port: 80, protocol: "TCP" }] }],
-    };
-    const made = await api.create(collection, object);
-    t.hasStrict(await watch.next(), { type: "ADDED", object });
-    const everywhere = await api.list("/api/v1/endpoints?labelSelector=test-endpoint-static%3Dtrue");
-    t.ok(everywhere.some((item) => nameOf(item) === "testservice" && metadataOf(item)["namespace"] === namespace));
-    const labels = { ...(metadataOf(made)["labels"] as JsonObject), "test-service": "updated" };
-    await api.update(path, withMetadata(made, { labels }));
-    t.hasStrict(await watch.next(), { type: "MODIFIED", object: { metadata: { labels } } });
-    t.hasStrict(await api.get(path), { metadata: { labels } });
-    const patch = {
-      metadata: { labels: { "test-service": "patched" } },
-      subsets: [{ addresses: [{ ip: "10.0.0.25" }], ports: [{ name: "http-test", port: 8080 }] }],
-    };
-    await changeByPatch(t, api, path, patch, "strategic");
-    t.hasStrict(await watch.next(), { type: "MODIFIED", object: patch });
-    t.hasStrict(await api.get(path), patch);
-    await api.delete(`${collection}?labelSelector=test-endpoint-static%3Dtrue`);
-    t.hasStrict(await watch.next(), { type: "DELETED", object: { metadata: object.metadata } });
-    await gone(t, api, path);
-  } finally {
-    watch.close();
-  }
+/** Tests the default ServiceCIDR, which the server creates. */
+async function ownServiceCidr(t: Test, api: ApiClient): Promise<void> {
+  const collection = "/apis/networking.k8s.io/v1/servicecidrs";
+  const path = `${collection}/kubernetes`;
+  const range = await api.get(path);
+  t.match(range, { spec: { cidrs: [/./] } });
+  const { uid } = range["metadata"] as { readonly uid: string };
+  const whole = { apiVersion: "networking.k8s.io/v1", kind: "ServiceCIDR", metadata: { uid } };
+  t.hasStrict(await api.get(`${path}/status`), whole, "its status");
+  const patched = { metadata: { annotations: { patched: "true" } } };
+  t.hasStrict(await api.patch(path, patched), patched);
+  const change = { metadata: { annotations: { updated: "true" } } };
+  const updated = await updateLatest(api, path, path, (current) => merged(current, change));
+  t.hasStrict(updated, { metadata: { annotations: { patched: "true", updated: "true" } } });
+  t.ok((await api.list(collection)).map(nameOf).includes("kubernetes"));
+  const watch = await api.watch(collection);
+  const { object } = await watch.until((event) => nameOf(event.object) === "kubernetes");
+  t.hasStrict(object, { metadata: { annotations: { updated: "true" } } }, "a watch shows it");
+  watch.close();
 }
 
-async function nodeLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const path = `/api/v1/nodes/fake-${namespace}`;
-  const status = {
-    phase: "Running",
-    conditions: [{ type: "Ready", status: "True", reason: "E2E", message: "Set from e2e test" }],
-  };
-  const made = await api.create("/api/v1/nodes", {
-    apiVersion: "v1",
-    kind: "Node",
-    metadata: { name: `fake-${namespace}` },
-    spec: { unschedulable: true },
-    status,
+async function eventSource(t: Test, api: ApiClient, namespace: string): Promise<void> {
+  const event = { ...newEvent, metadata: { name: "a" }, regarding: { namespace } };
+  await api.create(`/apis/events.k8s.io/v1/namespaces/${namespace}/events`, event);
+  const found = await api.list(`/api/v1/namespaces/${namespace}/events?fieldSelector=source%3Dtest-controller`);
+  t.same(found.map(nameOf), ["a"]);
+}
+
+const condition = (type: string): JsonObject => ({
+  type,
+  status: "True",
+  reason: "E2E",
+  message: "Set from an e2e test",
+});
+const conditionsOf = (object: JsonObject): readonly JsonObject[] =>
+  ((object["status"] as JsonObject)["conditions"] ?? []) as readonly JsonObject[];
+const typesOf = (object: JsonObject): readonly unknown[] => conditionsOf(object).map(({ type }) => type);
+const withCondition = (object: JsonObject, type: string): JsonObject => ({
+  ...object,
+  status: { ...(object["status"] as JsonObject), conditions: [...conditionsOf(object), condition(type)] },
+});
+
+async function approvalAndStatus(t: Test, api: ApiClient): Promise<void> {
+  const root = "/apis/certificates.k8s.io/v1";
+  const discovered = JSON.stringify(await api.get(root));
+  for (const part of ["approval", "status"]) t.match(discovered, `"name":"certificatesigningrequests/${part}"`);
+  const path = `${root}/certificatesigningrequests/a`;
+  const request = { metadata: { name: "a" }, spec: signingRequest };
+  const whole = await api.create(`${root}/certificatesigningrequests`, request);
+  t.hasStrict(await api.get(`${path}/approval`), whole, "get approval");
+  const patched = await api.patch(`${path}/approval`, {
+    metadata: { annotations: { patchedapproval: "true" } },
+    status: { conditions: [{ type: "ApprovalPatch", status: "True", reason: "e2e" }] },
   });
-  t.hasStrict(made, { metadata: { name: `fake-${namespace}` } });
-  t.hasStrict(await api.get(path), { metadata: { name: `fake-${namespace}` } });
-  const label = { [`fake-${namespace}`]: "patched" };
-  t.hasStrict(await changeByPatch(t, api, path, { metadata: { labels: label } }, "strategic"), {
-    metadata: { labels: label },
+  t.hasStrict(patched, { metadata: { annotations: { patchedapproval: "true" } } }, "patch approval");
+  t.same(typesOf(patched), ["ApprovalPatch"]);
+  const approved = await api.update(`${path}/approval`, withCondition(patched, "Approved"));
+  t.same(typesOf(approved), ["ApprovalPatch", "Approved"], "update approval");
+
+  t.hasStrict(await api.get(`${path}/status`), approved, "get status");
+  const certificate = (await readFile(api.server.caFile)).toString("base64");
+  const issued = await api.patch(`${path}/status`, {
+    metadata: { annotations: { patchedstatus: "true" } },
+    status: { certificate },
   });
-  const listed = await api.list(`/api/v1/nodes?labelSelector=fake-${namespace}%3Dpatched`);
-  t.same(listed.map(nameOf), [`fake-${namespace}`]);
-  const current = await api.get(path);
-  const labels = { ...(metadataOf(current)["labels"] as JsonObject), [`fake-${namespace}`]: "updated" };
-  t.hasStrict(await api.update(path, withMetadata(current, { labels })), { metadata: { labels } });
-  await api.delete(path);
-  await gone(t, api, path);
+  t.hasStrict(
+    issued,
+    { metadata: { annotations: { patchedstatus: "true" } }, status: { certificate } },
+    "patch status",
+  );
+  const updated = await api.update(`${path}/status`, withCondition(issued, "StatusUpdate"));
+  t.same(typesOf(updated), ["ApprovalPatch", "Approved", "StatusUpdate"], "update status");
 }
 
 await conformance({
@@ -227,9 +169,9 @@ await conformance({
   ],
   Services: [
     { name: "should complete a service status lifecycle", steps: serviceStatus },
-    { name: "should delete a collection of services", steps: serviceCollection },
     { name: "should find a service from listing all namespaces", steps: serviceEverywhere },
   ],
-  Endpoints: [{ name: "should test the lifecycle of an Endpoint", steps: endpointsLifecycle }],
-  "Node Lifecycle": [{ name: "should run through the lifecycle of a node", steps: nodeLifecycle }],
+  ServiceCIDR: [{ name: "should support API operations on the default range", steps: ownServiceCidr }],
+  "Events API": [{ name: "should show the reporting controller as the source of a core Event", steps: eventSource }],
+  "Certificates API": [{ name: "should support the approval and the status of a CSR", steps: approvalAndStatus }],
 });

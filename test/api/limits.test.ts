@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf, updateLatest } from "./api-operations.ts";
+import { nameOf, updateLatest } from "./objects.ts";
 import { conformance } from "./conformance.ts";
 
 type Amounts = readonly [cpu: string, memory: string, storage: string];

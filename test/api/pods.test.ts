@@ -1,8 +1,7 @@
-// Pod behaviour that only the API server decides: classes, sysctls, volumes, field validation, and quota objects.
+// Pod behaviour that only the API server decides: classes, sysctls, tokens and field validation.
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import { patchTypes, type ApiClient } from "./api-client.ts";
-import { changeByPatch } from "./api-operations.ts";
 import { conformance } from "./conformance.ts";
 
 const pods = (namespace: string): string => `/api/v1/namespaces/${namespace}/pods`;
@@ -87,35 +86,6 @@ async function deletedRuntimeClass(t: Test, api: ApiClient, namespace: string): 
   await rejectsRuntimeClass(t, api, namespace, name);
 }
 
-/** The API server stores a CSI volume although its driver is not registered. */
-async function csiVolume(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const driver = "e2e.example.com";
-  const volumes = [
-    { name: "csi-inline-vol1", csi: { driver } },
-    { name: "csi-inline-vol2", csi: { driver, fsType: "ext4", readOnly: true } },
-  ];
-  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/mnt/${name}` }));
-  const inline = pod(
-    "inline",
-    { containers: [{ name: "c", image: "i", volumeMounts }], volumes },
-    { labels: { inline: "yes" } },
-  );
-  const made = await api.create(pods(namespace), inline);
-  const again = await api.call("POST", pods(namespace), inline);
-  t.hasStrict([again.code, again.body["reason"]], [409, "AlreadyExists"]);
-  const read = await api.get(`${pods(namespace)}/inline`);
-  t.equal((read["metadata"] as JsonObject)["uid"], (made["metadata"] as JsonObject)["uid"]);
-  t.hasStrict((read["spec"] as { readonly volumes: readonly JsonObject[] }).volumes, volumes);
-  t.equal((await api.list(pods(namespace))).length, 1);
-  t.hasStrict(await api.list("/api/v1/pods?labelSelector=inline%3Dyes"), [{ metadata: { name: "inline", namespace } }]);
-  const annotated = { metadata: { annotations: { patched: "true" } } };
-  t.hasStrict(await changeByPatch(t, api, `${pods(namespace)}/inline`, annotated), annotated);
-  await changeByPatch(t, api, `${pods(namespace)}/inline`, { metadata: { labels: { patched: "true" } } }, "strategic");
-  t.hasStrict(await api.get(`${pods(namespace)}/inline`), { metadata: { labels: { patched: "true" } } });
-  await api.delete(`${pods(namespace)}/inline`);
-  t.equal((await api.call("GET", `${pods(namespace)}/inline`)).code, 404, "on no node, it goes at once");
-}
-
 const deployment = (name: string): JsonObject => ({
   apiVersion: "apps/v1",
   kind: "Deployment",
@@ -185,42 +155,6 @@ async function unknownMetadata(t: Test, api: ApiClient, namespace: string): Prom
   t.match(body["message"], 'unknown field "spec.template.metadata.unknownEmbedded"');
 }
 
-const quotas = (namespace: string): string => `/api/v1/namespaces/${namespace}/resourcequotas`;
-const quota = (name: string, labels: JsonObject = {}): JsonObject => ({
-  apiVersion: "v1",
-  kind: "ResourceQuota",
-  metadata: { name, labels },
-  spec: { hard: { cpu: "1", memory: "500Mi" } },
-});
-
-async function quotaUpdateAndDelete(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const path = `${quotas(namespace)}/test-quota`;
-  t.hasStrict(await api.create(quotas(namespace), quota("test-quota")), {
-    spec: { hard: { cpu: "1", memory: "500Mi" } },
-  });
-  const read = await api.get(path);
-  t.hasStrict(read, { spec: { hard: { cpu: "1", memory: "500Mi" } } });
-  const hard = { cpu: "2", memory: "1Gi" };
-  const withoutVersion = { ...quota("test-quota"), spec: { hard } };
-  t.hasStrict(await api.update(path, withoutVersion), { spec: { hard } }, "whatever its version");
-  t.hasStrict(await api.get(path), { spec: { hard } });
-  await api.delete(path);
-  t.equal((await api.call("GET", path)).code, 404);
-}
-
-async function quotaLifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const label = { "e2e-rq-label": namespace };
-  const path = `${quotas(namespace)}/e2e-quota`;
-  await api.create(quotas(namespace), quota("e2e-quota", label));
-  t.hasStrict(await api.get(path), { spec: { hard: { cpu: "1", memory: "500Mi" } } });
-  t.equal((await api.list(`/api/v1/resourcequotas?labelSelector=e2e-rq-label%3D${namespace}`)).length, 1);
-  const change = { metadata: { labels: { patched: "true" } }, spec: { hard: { memory: "750Mi" } } };
-  const patched = await changeByPatch(t, api, path, change, "strategic");
-  t.hasStrict(patched, { metadata: { labels: { patched: "true" } }, spec: { hard: { cpu: "1", memory: "750Mi" } } });
-  await api.delete(`${quotas(namespace)}?labelSelector=e2e-rq-label%3D${namespace}`);
-  t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
-}
-
 await conformance({
   "Pods Extended": [
     {
@@ -237,13 +171,8 @@ await conformance({
     },
     { name: "should reject a Pod requesting a deleted RuntimeClass", steps: deletedRuntimeClass },
   ],
-  CSIInlineVolumes: [{ name: "should support CSIVolumeSource in Pod API", steps: csiVolume }],
   FieldValidation: [
     { name: "should detect unknown and duplicate fields of a typed object", steps: unknownAndDuplicateFields },
     { name: "should detect unknown metadata fields of a typed object", steps: unknownMetadata },
-  ],
-  ResourceQuota: [
-    { name: "should be able to update and delete ResourceQuota.", steps: quotaUpdateAndDelete },
-    { name: "should manage the lifecycle of a ResourceQuota", steps: quotaLifecycle },
   ],
 });

@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import t, { type Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { updateLatest, versionOf } from "./api-operations.ts";
+import { updateLatest, versionOf } from "./objects.ts";
 import { conformance, type TestCase } from "./conformance.ts";
 import { anySchema, define, type Definition, type DefinitionOptions, undefine } from "./definitions.ts";
 import { findKubectl } from "../../tools/test/client-programs.ts";

@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf, updateLatest, versionOf } from "./api-operations.ts";
+import { nameOf, updateLatest, versionOf } from "./objects.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
@@ -258,12 +258,6 @@ const controllers = (namespace: string): string => core(namespace, "replicationc
 await conformance(
   {
     ResourceQuota: [
-      {
-        name: "should create a ResourceQuota and ensure its status is promptly calculated.",
-        steps: async (t, api, namespace) => {
-          await makeQuota(t, api, namespace);
-        },
-      },
       { name: `${life} service.`, steps: services },
       { name: `${life} secret.`, steps: counted("secrets", secret, 0) },
       { name: `${life} configMap.`, steps: counted("configmaps", configMap, 1) },

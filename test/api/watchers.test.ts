@@ -2,7 +2,7 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf } from "./api-operations.ts";
+import { nameOf } from "./objects.ts";
 import { conformance } from "./conformance.ts";
 import type { WatchEvent, WatchStream } from "./watch-stream.ts";
 

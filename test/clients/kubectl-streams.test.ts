@@ -190,6 +190,7 @@ t.test("kubectl proxy, and a node through it", { skip }, async (t) => {
   await proxy.waitForOutput(/Starting to serve on \S+\n/, 20_000);
   const at = /serve on (\S+)/.exec(proxy.output())?.[1];
   const read = async (path: string): Promise<string> => (await request(`http://${at}${path}`)).body.text();
+  t.hasStrict(JSON.parse(await read("/api/")), { kind: "APIVersions", versions: ["v1"] });
   t.match(JSON.parse(await read(`${pods}/p`)), { kind: "Pod", metadata: { name: "p" } });
   t.equal(await read("/api/v1/nodes/n1/proxy/stats/summary?x=1"), "kubelet /stats/summary?x=1");
 });

@@ -67,11 +67,19 @@ export async function kubectlAppliesOnTheServer(t: Test, { step, must, file }: K
   await step("apply --server-side --field-manager=other -f -", {
     input,
     exitCode: 1,
-    stderr: /conflict with "kubectl": \.data\.a/,
+    stderr: /Apply failed with 1 conflict: conflict with "kubectl": \.data\.a/,
   });
   await step("apply --server-side --field-manager=other --force-conflicts -f -", { input });
   t.equal(await must(["get", "configmap", "sconf", "-o", "jsonpath={.data}"]), '{"a":"2","b":"2"}');
   await step(`diff --server-side --force-conflicts -f ${name}`, { exitCode: 1, stdout: /-  a: "2"\n\+  a: "1"/ });
+
+  // It takes over the fields of a client-side apply without a conflict.
+  const moved = input.replace("sconf", "moved");
+  await step("apply -f -", { input: moved });
+  await step("apply --server-side -f -", { input: moved.replace('"2"', '"3"') });
+  const managers = await step("get configmap moved --show-managed-fields -o jsonpath={..manager}");
+  t.ok(managers.split(" ").includes("kubectl"), managers);
+  t.notMatch(managers, "client-side-apply");
 }
 
 export async function kubectlEdits(t: Test, { step, must }: Kubectl): Promise<void> {

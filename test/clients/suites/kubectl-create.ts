@@ -45,10 +45,12 @@ export async function kubectlCreates(t: Test, { step, must, file }: Kubectl): Pr
   await step("create configmap dry --from-literal=a=1 --dry-run=server -o yaml", { stdout: /\n {2}uid: / });
   await step("get configmap dry", { exitCode: 1, stderr: 'configmaps "dry" not found' });
 
-  await step("run lone --image=lone:1 --labels=app=lone --port=8080 --env=A=1 -- sleep 9", {
+  await step("run lone --image=lone:1 --restart=Never --labels=app=lone --port=8080 --env=A=1 -- sleep 9", {
     stdout: "pod/lone created",
   });
   t.equal(await must(["get", "pod", "lone", "-o", "jsonpath={.spec.containers[0].args}"]), '["sleep","9"]');
+  await step('patch pod lone --dry-run=server -p {"spec":{"containers":[{"name":"lone","image":"lone:2"}]}}');
+  t.equal(await must(["get", "pod", "lone", "-o", "jsonpath={.spec.restartPolicy} {..image}"]), "Never lone:1");
   await step("expose pod lone --name=lone-service --port=80 --target-port=8080", {
     stdout: "service/lone-service exposed",
   });
