@@ -1,7 +1,8 @@
 // Watchers that record their responses and resume on another member after every broken connection.
-import { prefixEnd, utf8, utf8Text } from "@triarch/base";
+import { utf8Text } from "@triarch/base";
 import { EventType, type Event, type WatchResponse } from "@triarch/etcd-proto";
 import type { SeenEvent, SeenResponse, WatchTrace } from "@triarch/linearizability";
+import { readEvents, watchCreate } from "../support/etcd/history.ts";
 import { rpcs, type EtcdConnection } from "../support/etcd/rpc.ts";
 import type { ChaosCluster } from "./cluster.ts";
 
@@ -84,8 +85,7 @@ export class ChaosWatcher {
       }, progressIntervalMs);
       this.#end = end;
       if (signal.aborted || stream === undefined) return end();
-      const key = utf8(prefix);
-      stream.send({ createRequest: watchCreate(key, startRevision) });
+      stream.send({ createRequest: watchCreate(prefix, startRevision) });
     });
   }
 
@@ -104,42 +104,7 @@ export class ChaosWatcher {
 
 /** Reads the complete event history from one member. */
 export async function readHistory(connection: EtcdConnection, last: number): Promise<readonly SeenEvent[]> {
-  const history: SeenEvent[] = [];
-  if (last <= 1) return history;
-  const done = Promise.withResolvers<void>();
-  const late = setTimeout(() => done.reject(new Error(`the history up to ${last} did not come`)), finalTimeoutMs);
-  const stream = connection.stream(
-    rpcs.watch,
-    ({ events, header, created, canceled, cancelReason }) => {
-      if (canceled) done.reject(new Error(`the watch of the history was cancelled: ${cancelReason}`));
-      history.push(...events.map(seen));
-      const reached = events.at(-1)?.kv?.modRevision ?? (created ? 0 : (header?.revision ?? 0));
-      if (reached >= last) done.resolve();
-    },
-    (error) => done.reject(error ?? new Error("the watch of the history ended")),
-  );
-  try {
-    stream.send({ createRequest: watchCreate(utf8(prefix), 2) });
-    stream.send({ progressRequest: {} });
-    await done.promise;
-  } finally {
-    clearTimeout(late);
-    stream.destroy();
-  }
-  return history;
-}
-
-function watchCreate(key: Uint8Array, startRevision: number) {
-  return {
-    key,
-    rangeEnd: prefixEnd(key),
-    startRevision,
-    prevKv: true,
-    progressNotify: true,
-    filters: [],
-    watchId: 0,
-    fragment: false,
-  };
+  return last <= 1 ? [] : (await readEvents(connection, prefix, { from: 2, last })).map(seen);
 }
 
 function seen({ type, kv, prevKv }: Event): SeenEvent {

@@ -2,10 +2,11 @@
 // must match the store's history, revision by revision.
 import t from "tap";
 import type { ConfigMap } from "@triarch/apimachinery";
-import { prefixEnd, utf8, utf8Text } from "@triarch/base";
+import { utf8Text } from "@triarch/base";
 import { type BalancedKubeClient, resourceRefs } from "@triarch/client";
 import { EventType, type Event } from "@triarch/etcd-proto";
-import { rpcs, type EtcdConnection } from "../support/etcd/rpc.ts";
+import { readEvents } from "../support/etcd/history.ts";
+import { rpcs } from "../support/etcd/rpc.ts";
 import { ThreeMasters } from "../support/three-masters.ts";
 import { until } from "../support/until.ts";
 import { ApiWatcher } from "./api-watcher.ts";
@@ -34,44 +35,6 @@ async function write(id: number, client: BalancedKubeClient, count: () => void, 
     count();
     await new Promise((resolve) => setImmediate(resolve));
   }
-}
-
-/** Changes in `(after, last]`, as one member's store has them. */
-async function historyOf(connection: EtcdConnection, after: number, last: number): Promise<readonly SeenChange[]> {
-  const history: SeenChange[] = [];
-  const done = Promise.withResolvers<void>();
-  const stream = connection.stream(
-    rpcs.watch,
-    ({ events, header, created, canceled, cancelReason }) => {
-      if (canceled) done.reject(new Error(`the history's watch was cancelled: ${cancelReason}`));
-      history.push(...events.map(changeOf));
-      const reached = events.at(-1)?.kv?.modRevision ?? (created ? 0 : (header?.revision ?? 0));
-      if (reached >= last) done.resolve();
-    },
-    (error) => done.reject(error ?? new Error("the history's watch ended")),
-  );
-  const key = utf8(prefix);
-  const late = setTimeout(() => done.reject(new Error(`the history up to ${last} did not come`)), 20_000);
-  try {
-    stream.send({
-      createRequest: {
-        key,
-        rangeEnd: prefixEnd(key),
-        startRevision: after + 1,
-        prevKv: false,
-        progressNotify: true,
-        filters: [],
-        watchId: 0,
-        fragment: false,
-      },
-    });
-    stream.send({ progressRequest: {} });
-    await done.promise;
-  } finally {
-    clearTimeout(late);
-    stream.destroy();
-  }
-  return history.filter(({ revision }) => revision <= last);
 }
 
 function changeOf({ type, kv }: Event): SeenChange {
@@ -115,7 +78,8 @@ t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (
   const keepHistory = async (): Promise<number> => {
     const last = await revisionNow();
     const after = history.at(-1)?.revision ?? start;
-    history.push(...(await historyOf(masters.etcd(await masters.leader()), after, last)));
+    const events = await readEvents(masters.etcd(await masters.leader()), prefix, { from: after + 1, last });
+    history.push(...events.map(changeOf).filter(({ revision }) => revision <= last));
     return last;
   };
 

@@ -45,10 +45,6 @@ export class KvState {
     return this.#content.chain;
   }
 
-  get appliedCount(): number {
-    return Object.keys(this.#content.applied).length;
-  }
-
   register(key: string): Register | undefined {
     return this.#content.registers[key];
   }

@@ -33,7 +33,6 @@ export const rpcs = {
   status: rpc("Maintenance/Status", proto.StatusRequest, proto.StatusResponse),
   alarm: rpc("Maintenance/Alarm", proto.AlarmRequest, proto.AlarmResponse),
   hashKv: rpc("Maintenance/HashKV", proto.HashKvRequest, proto.HashKvResponse),
-  memberList: rpc("Cluster/MemberList", proto.MemberListRequest, proto.MemberListResponse),
   memberAdd: rpc("Cluster/MemberAdd", proto.MemberAddRequest, proto.MemberAddResponse),
   memberRemove: rpc("Cluster/MemberRemove", proto.MemberRemoveRequest, proto.MemberRemoveResponse),
   memberUpdate: rpc("Cluster/MemberUpdate", proto.MemberUpdateRequest, proto.MemberUpdateResponse),
