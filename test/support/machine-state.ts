@@ -7,11 +7,9 @@ import { containersOf } from "./containers.ts";
 export async function remainsOf(cluster: {
   readonly clusterId: string;
   readonly dataDir: string;
-  readonly containers: boolean;
 }): Promise<readonly string[]> {
   const remains: string[] = [];
   for (const pid of await processesNaming(cluster.dataDir)) remains.push(`process ${pid}`);
-  if (!cluster.containers) return remains;
   for (const container of await containersOf(cluster.clusterId))
     remains.push(`container ${container.namespace}/${container.pod}`);
   const name = `tri${cluster.clusterId}`;

@@ -29,7 +29,7 @@ export function snapshotAndRestore(t: Test, cluster: TestCluster): void {
     const { clusterId } = await cluster.status();
     await cluster.mustTriarch(["down", "--delete-data"]);
     await t.rejects(access(cluster.dataDir));
-    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir, containers: true }), []);
+    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir }), []);
   });
 
   t.test("snapshot restore makes a cluster that up starts", async (t) => {

@@ -10,7 +10,7 @@ export function inTheTerminal(t: Test, cluster: TestCluster): void {
     const uidBefore = await cluster.mustKubectl(["get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"]);
     await cluster.mustKubectl(["create", "configmap", "lasting", "--from-literal=a=b"]);
     await cluster.mustTriarch(["down"]);
-    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir, containers: true }), [], "after down");
+    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir }), [], "after down");
 
     const up = cluster.upInForeground();
     t.teardown(() => up.signal("SIGINT"));
@@ -22,6 +22,6 @@ export function inTheTerminal(t: Test, cluster: TestCluster): void {
 
     up.signal("SIGINT");
     t.equal(await up.ended(90_000), 0, up.output());
-    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir, containers: true }), [], "after Ctrl-C");
+    t.same(await remainsOf({ clusterId, dataDir: cluster.dataDir }), [], "after Ctrl-C");
   });
 }
