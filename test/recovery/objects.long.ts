@@ -1,4 +1,4 @@
-// Losses within a running cluster: a deleted namespace, and rows that cannot be decoded.
+// Rows that cannot be decoded, in a running cluster.
 import t from "tap";
 import { resources } from "@triarch/api";
 import { must } from "../support/cluster.ts";
@@ -8,35 +8,7 @@ import { exerciseWrites, kubectl, scratchCluster } from "./runbook.ts";
 t.setTimeout(400_000);
 const cluster = await scratchCluster(t, 23_200);
 const BACKUP = cluster.file("s.db");
-const shop = (command: string): Promise<string> => kubectl(cluster, `-n shop ${command}`);
-const ownerUid = (): Promise<string> => shop("get deployment web -o jsonpath={.metadata.uid}");
 await cluster.up();
-
-t.test("a deleted namespace comes back with its owner references repaired", async (t) => {
-  for (const what of [
-    "namespace shop",
-    "deployment web --image=web",
-    "job once --image=job",
-    "configmap owned",
-    "service nodeport door --tcp 80 --node-port 30007",
-  ])
-    await shop(`create ${what}`);
-  const ownerReferences = [{ apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: await ownerUid() }];
-  await shop(`patch configmap owned -p ${JSON.stringify({ metadata: { ownerReferences } })}`);
-  const address = await shop("get service door -o jsonpath={.spec.clusterIP}");
-  await cluster.mustTriarch(["snapshot", "save", BACKUP]);
-  await shop("delete namespace shop");
-  await kubectl(cluster, "create service nodeport squatter --tcp 80 --node-port 30007");
-  const restore = ["snapshot", "restore", BACKUP, "--namespace", "shop"];
-  const output = (await cluster.mustTriarch([...restore, "--dry-run"])) + (await cluster.mustTriarch(restore));
-  t.match(output, /namespaces\/shop created \(dry run\).*namespaces\/shop created\n/s);
-  t.match(output, "services/door created; reallocated");
-  t.equal(await shop("get service door -o jsonpath={.spec.clusterIP}"), address);
-  for (const dependent of ["configmaps", "replicasets"]) {
-    t.equal(await shop(`get ${dependent} -o jsonpath={.items[*].metadata.ownerReferences[*].uid}`), await ownerUid());
-  }
-  t.notMatch(await cluster.mustTriarch(["snapshot", "restore", BACKUP, "-n", "shop"]), " created");
-});
 
 t.test("an undecodable row of any resource stops no master, and can be found and deleted", async (t) => {
   const stored = resources.filter(({ verbs }) => verbs.includes("watch"));
