@@ -26,7 +26,7 @@ const rootEntries = [
   "test/fuzz/targets/*.ts",
   "test/mutants/core-simulation.ts",
   "test/power-loss/member.ts",
-  "test/scenario/{isolated,simulated}.ts",
+  "test/scenario/{isolated,simulated,test-file}.ts",
   "test/scheduler/hollow-node-group.ts",
   "test/simulation/worker.ts",
   "test/support/master-child.ts",
