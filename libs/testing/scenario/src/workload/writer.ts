@@ -87,7 +87,9 @@ export class Writer {
     const created = await server.request("POST", path, { metadata: { name, labels }, data: { value: btoa(name) } });
     if (created.statusCode !== 201) {
       const isSpared = wasReady && server.isReady && server.troubles.every(({ untilMs }) => untilMs !== Infinity);
-      if (isSpared && this.failures.length < failuresKept)
+      // A renewal may replace the key after the certificate was read. TLS then rejects the pair, and nothing is sent.
+      const wasSent = !created.text.includes("key values mismatch");
+      if (isSpared && wasSent && this.failures.length < failuresKept)
         this.failures.push(`${server.name} at ${time.seconds.toFixed(1)} s: ${created.statusCode} ${created.text}`);
       return false;
     }
