@@ -1,4 +1,4 @@
-// Certificates that last twenty seconds are renewed under load. certificates.long.ts has the other cases.
+// Certificates that last twenty seconds are renewed under load. certificates.scenario has the other cases.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
