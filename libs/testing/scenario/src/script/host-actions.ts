@@ -3,6 +3,8 @@ import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { oneOf, onEach, onEachNew, type Act } from "./words.ts";
 
+const versions = ["released", "current", "next"] as const;
+
 function firstFlags(site: Site, { role }: Host): string[] {
   return role === "server" ? site.serverFlags : site.runtimeFlags;
 }
@@ -31,5 +33,6 @@ export const hostActions: Readonly<Record<string, Act>> = {
   launch: onEach(async (host, flags) => host.launch(...flags)),
   stop: onEach((host) => host.stop()),
   forget: onEach(async (host, _words, { site }) => void site.hosts.delete(host)),
-  install: onEach((host, [version]) => host.machine.install(oneOf(version, ["released", "current", "next"]))),
+  install: onEach((host, [version]) => host.machine.install(oneOf(version, versions))),
+  image: async ({ site }, [version]) => void (site.model.version = oneOf(version, versions)),
 };
