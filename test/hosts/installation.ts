@@ -13,9 +13,9 @@ import { top } from "../support/cluster.ts";
 
 const [major = 0, minor = 0] = builtVersion.split(".").map(Number);
 
-/** The version that follows this checkout's by so many minor versions. */
-export function laterVersion(minors = 1): string {
-  return `${major}.${minor + minors}.0`;
+/** The minor version that follows this checkout's. */
+export function laterVersion(): string {
+  return `${major}.${minor + 1}.0`;
 }
 
 export class Installation {
@@ -41,18 +41,15 @@ export class Installation {
     return triarchProgram(this.#folder);
   }
 
-  /**
-   * Replaces the files as a package manager does. The chunks get new names, so none of the previous version remains.
-   * @param broken a program, such as `apiserver` or `cli`, that exits at once in this version
-   */
-  async install(version: string, { broken }: { readonly broken?: string } = {}): Promise<void> {
+  /** Replaces the files as a package manager does. The chunks get new names, so none of the previous version remains. */
+  async install(version: string): Promise<void> {
     const [source, target] = [join(top, "dist"), join(this.#folder, "dist")];
     const renamed = (text: string): string => text.replace(/\bchunk-(?=[A-Z0-9]{8}\.js)/g, `chunk-${version}-`);
     await rm(target, { recursive: true, force: true });
     await mkdir(target);
     for (const name of await readdir(source)) {
       const code = renamed(await readFile(join(source, name), "utf8")).replaceAll(`"${builtVersion}"`, `"${version}"`);
-      await writeFile(join(target, renamed(name)), name === `${broken}.js` ? "process.exit(1);" : code);
+      await writeFile(join(target, renamed(name)), code);
     }
     await writeFile(join(this.#folder, "package.json"), JSON.stringify({ name: "triarch", type: "module", version }));
   }

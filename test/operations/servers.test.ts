@@ -1,5 +1,5 @@
-// One short scenario for each risky operation, in sequence on one cluster of three servers. The long tests of
-// test/hosts add load, faults and time limits.
+// One short scenario for each risky operation, in sequence on one cluster of three servers. The scripts in
+// test/scenario/cases add load, faults and time limits.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
