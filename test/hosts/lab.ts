@@ -66,17 +66,6 @@ export class Lab {
     return host;
   }
 
-  /** As DHCP would: the host's only address is replaced by another in its subnet. */
-  async readdress({ name }: TestHost, address: string): Promise<void> {
-    const subnet = subnets.find((prefix) => address.startsWith(prefix));
-    await this.#run(
-      name,
-      "ip -4 addr flush dev eth0",
-      `ip addr add ${address}/24 dev eth0`,
-      `ip route replace default via ${subnet}.1`,
-    );
-  }
-
   /** From now on, packets to the host get no response. */
   unplug({ name }: TestHost): Promise<void> {
     return this.#run("router", `ip link set dev ${name} down`);
