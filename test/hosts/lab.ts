@@ -5,7 +5,6 @@ import { hasCommand, runCommand } from "@triarch/machine";
 import { TestHost } from "./test-host.ts";
 
 const subnets = ["192.0.2", "198.51.100"];
-const subnets6 = ["2001:db8:1::", "2001:db8:2::"];
 
 /** @returns false, or the reason why a test with a lab is skipped */
 export async function needsLab(): Promise<string | false> {
@@ -41,13 +40,8 @@ export class Lab {
    * @param inside a command prefix that enters further namespaces
    */
   async addHost(name: string, address: string, program?: string, inside: readonly string[] = []): Promise<TestHost> {
-    const isIpv6 = address.includes(":");
-    const i = (isIpv6 ? subnets6 : subnets).findIndex((subnet) => address.startsWith(subnet));
-    const gateway = isIpv6 ? `${subnets6[i]}1` : `${subnets[i]}.1`;
-    if (isIpv6) {
-      const forwarding = "sysctl -qw net.ipv6.conf.all.forwarding=1";
-      await this.#run("router", `ip addr replace ${gateway}/64 dev net${i} nodad`, forwarding);
-    }
+    const i = subnets.findIndex((subnet) => address.startsWith(subnet));
+    const gateway = `${subnets[i]}.1`;
     await this.#addNamespace(name);
     await this.#run(
       "router",
@@ -56,7 +50,7 @@ export class Lab {
     );
     await this.#run(
       name,
-      isIpv6 ? `ip addr add ${address}/64 dev eth0 nodad` : `ip addr add ${address}/24 dev eth0`,
+      `ip addr add ${address}/24 dev eth0`,
       "ip link set eth0 up",
       `ip route add default via ${gateway}`,
     );
