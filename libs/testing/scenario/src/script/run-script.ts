@@ -26,7 +26,7 @@ export async function runScript(site: Site, { statements }: Script): Promise<voi
   }
 }
 
-export async function perform(stage: Stage, statement: Statement): Promise<void> {
+async function perform(stage: Stage, statement: Statement): Promise<void> {
   const { site, variables } = stage;
   try {
     if (statement.kind === "command") {
