@@ -1,4 +1,4 @@
-// With a scripted systemd. test/install/guest.long.ts has the real one.
+// With a scripted systemd. test/install/guest-suite.ts has the real one.
 import { chmodSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
