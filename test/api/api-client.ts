@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { Agent, request } from "undici";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { adminToken, type ApiProcess } from "../support/api-process.ts";
+import { until } from "../support/until.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -21,6 +22,8 @@ export const patchTypes = {
   apply: "application/apply-patch+yaml",
 } as const;
 export type PatchType = keyof typeof patchTypes;
+
+const waitMs = 60_000;
 
 export class ApiClient {
   readonly server: ApiProcess;
@@ -98,7 +101,24 @@ export class ApiClient {
     return ((await this.get(path))["items"] ?? []) as readonly JsonObject[];
   }
 
-  /** Opens a watch, which the caller must close. @param query without `watch` */
+  /** Polls a list until it has `count` items. */
+  untilCount(path: string, count: number): Promise<readonly JsonObject[]> {
+    return until(`${count} of ${path}`, waitMs, async () => {
+      const items = await this.list(path);
+      return items.length === count ? items : undefined;
+    });
+  }
+
+  /** Polls an object until it meets the condition. */
+  untilObject(path: string, fits: (object: JsonObject) => boolean): Promise<JsonObject> {
+    return until(`${path}: ${String(fits)}`, waitMs, async () => [await this.get(path)].find(fits));
+  }
+
+  async untilGone(path: string): Promise<void> {
+    await until(`${path} to go`, waitMs, async () => (await this.call("GET", path)).code === 404 || undefined);
+  }
+
+  /** Opens a watch, which ends with the client at the latest. @param query without `watch` */
   watch(path: string, query: Readonly<Record<string, string>> = {}): Promise<WatchStream> {
     const search = new URLSearchParams({ watch: "true", timeoutSeconds: "60", ...query });
     return WatchStream.open(`${this.server.url}${path}?${search.toString()}`, this.#agent, `Bearer ${adminToken}`);

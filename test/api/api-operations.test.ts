@@ -5,17 +5,17 @@ import type { Test } from "tap";
 import { objectAt, textAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
 import { until } from "../support/until.ts";
 import type { ApiClient, PatchType } from "./api-client.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
 import { isDiscovered, rootOf } from "./discovered.ts";
-import { merged, nameOf, versionOf } from "./objects.ts";
+import { merged, nameOf, uidOf, versionOf } from "./objects.ts";
 import { storedKinds, type StoredKind } from "./stored-kinds.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
+const test = await conformance();
 const strictly = "fieldValidation=Strict";
 const labelSelector = "operations=yes";
 const clientsUid = "by-the-client";
 
-const uidOf = (object: JsonObject): string => textAt(objectAt(object, "metadata"), "uid");
 /** Without what each write changes, and without the nulls of unset times. */
 const contentOf = (object: JsonObject): JsonObject =>
   merged({}, merged(object, { metadata: { resourceVersion: null, generation: null, managedFields: null } }));
@@ -201,9 +201,5 @@ function jsonPatch(change: JsonObject, wanted: JsonObject): JsonValue {
   );
 }
 
-await conformance({
-  "API operations of": storedKinds.map((kind): TestCase => ({
-    name: `${kind.apiVersion} ${kind.kind}`,
-    steps: (t, api, namespace) => new Operations(t, api, namespace, kind).run(),
-  })),
-});
+for (const kind of storedKinds)
+  test(`${kind.apiVersion} ${kind.kind}`, (t, api, namespace) => new Operations(t, api, namespace, kind).run());

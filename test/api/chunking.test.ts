@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 const count = 400;
 const atOnce = 20;
 /** A revision is compacted after two to three of these intervals. */
-const history = "2s";
+const test = await conformance({ serverArguments: ["--history", "2s"] });
 const expiryTimeoutMs = 60_000;
 
 const collection = (namespace: string): string => `/api/v1/namespaces/${namespace}/podtemplates`;
@@ -55,7 +55,7 @@ async function page(t: Test, api: ApiClient, path: string, limit: number, before
   return { names, resourceVersion: metadata.resourceVersion, token: metadata.continue ?? "" };
 }
 
-async function inPages(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("the pages of a list come from one revision", async (t, api, namespace) => {
   await makeTemplates(api, namespace);
   for (const limit of [17, 17, 17, 1 + count / 2]) {
     let found = 0;
@@ -71,10 +71,10 @@ async function inPages(t: Test, api: ApiClient, namespace: string): Promise<void
     t.equal(found, count);
   }
   t.equal((await page(t, api, pathOf(namespace, count + 1, ""), count + 1, 0)).names.length, count, "all at once");
-}
+});
 
 /** Unrelated writes advance the store's revision, as on any cluster. The listed templates do not change. */
-async function fromCompacted(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a list continues from its last key after a compaction", async (t, api, namespace) => {
   await makeTemplates(api, namespace);
   const limit = count / 10;
   const first = await page(t, api, pathOf(namespace, limit, ""), limit, 0);
@@ -99,17 +99,4 @@ async function fromCompacted(t: Test, api: ApiClient, namespace: string): Promis
     found += next.names.length;
   }
   t.equal(found, count);
-}
-
-await conformance(
-  {
-    "Servers with support for API chunking": [
-      { name: "should return chunks of results for list calls", steps: inPages },
-      {
-        name: "should support continue listing from the last key if the original version has been compacted away, though the list is inconsistent [Slow]",
-        steps: fromCompacted,
-      },
-    ],
-  },
-  { serverArguments: ["--history", history] },
-);
+});

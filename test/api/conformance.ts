@@ -4,12 +4,8 @@ import t, { type Test } from "tap";
 import { ApiClient } from "./api-client.ts";
 import { startApiProcess } from "../support/api-process.ts";
 
-export interface TestCase {
-  readonly name: string;
-  /** Asserts every step of the upstream test, except those named in `missing`. */
-  readonly steps: (t: Test, api: ApiClient, namespace: string) => Promise<void>;
-  readonly missing?: string;
-}
+export type Steps = (t: Test, api: ApiClient, namespace: string) => Promise<void>;
+type AddCase = (name: string, steps: Steps, options?: { readonly skip: string | false }) => void;
 
 const fileTimeoutMs = 300_000;
 
@@ -22,11 +18,8 @@ interface Surroundings {
   readonly jobs?: number;
 }
 
-/** @param areas the cases, grouped by upstream's test area */
-export async function conformance(
-  areas: Readonly<Record<string, readonly TestCase[]>>,
-  { start, serverArguments = [], jobs = 1 }: Surroundings = {},
-): Promise<void> {
+/** Starts the server of a test file. Its watches are closed when the file ends. */
+export async function conformance({ start, serverArguments = [], jobs = 1 }: Surroundings = {}): Promise<AddCase> {
   t.setTimeout(fileTimeoutMs);
   const server = await startApiProcess(...serverArguments);
   const api = await ApiClient.connect(server);
@@ -38,15 +31,6 @@ export async function conformance(
   });
   if (start !== undefined) stops.push(await start(api));
   t.jobs = jobs;
-  const running: Promise<unknown>[] = [];
-  for (const [area, cases] of Object.entries(areas)) {
-    for (const { name, steps } of cases) {
-      const test = t.test(`${area} ${name}`, async (t) => {
-        const namespace = await api.makeNamespace();
-        await steps(t, api, namespace);
-      });
-      running.push(test);
-    }
-  }
-  await Promise.all(running);
+  return (name, steps, options) =>
+    void t.test(name, { ...options }, async (t) => steps(t, api, await api.makeNamespace()));
 }

@@ -3,11 +3,12 @@
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { nameOf } from "./objects.ts";
+import { nameOf, uidOf } from "./objects.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
 
+const test = await conformance({ start: startComponents });
 type Objects = readonly JsonObject[];
 const waitMs = 60_000;
 
@@ -16,63 +17,33 @@ const inApps = (namespace: string, resource: string): string => `/apis/apps/v1/n
 const slicesOf = (namespace: string, service: string): string =>
   `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices?labelSelector=kubernetes.io%2Fservice-name%3D${service}`;
 
-/** Polls a list until it meets the condition. */
-async function eventually(
-  t: Test,
-  what: string,
-  list: () => Promise<Objects>,
-  fits: (found: Objects) => boolean,
-): Promise<Objects> {
-  let last: Objects = [];
-  const found = await until(what, waitMs, async () => {
-    last = await list();
-    return fits(last) ? last : undefined;
-  });
-  t.pass(`${what}: ${found.length}`);
-  return last;
-}
-
-const isEmpty = (found: Objects): boolean => found.length === 0;
-const isGone = async (api: ApiClient, path: string): Promise<Objects> =>
-  (await api.call("GET", path)).code === 404 ? [] : [{}];
-
-async function namespaceServices(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("Services are deleted with their namespace", async (t, api, namespace) => {
   const path = `/api/v1/namespaces/${namespace}`;
   const spec = { selector: { foo: "bar" }, ports: [{ port: 80 }] };
   const service = { apiVersion: "v1", kind: "Service", metadata: { name: "test-service" }, spec };
   await until("the default account", waitMs, () => api.get(inNamespace(namespace, "serviceaccounts/default")));
   await api.create(inNamespace(namespace, "services"), service);
   await api.delete(path);
-  await eventually(t, "the namespace is gone", () => isGone(api, path), isEmpty);
+  await api.untilGone(path);
   await api.create("/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
   const { code } = await api.call("GET", inNamespace(namespace, "services/test-service"));
   t.equal(code, 404, "the service went with it");
-}
+});
 
 const template = { metadata: { labels: { app: "gc" } }, spec: { containers: [{ name: "nginx", image: "nginx:1" }] } };
 
 /** Creates a Deployment of two pods, and waits for its ReplicaSet. */
-async function begun(t: Test, api: ApiClient, namespace: string): Promise<void> {
+async function begun(api: ApiClient, namespace: string): Promise<void> {
   const spec = { replicas: 2, selector: { matchLabels: template.metadata.labels }, template };
   const metadata = { name: "simpletest.deployment" };
   await api.create(inApps(namespace, "deployments"), { apiVersion: "apps/v1", kind: "Deployment", metadata, spec });
-  await eventually(
-    t,
-    "a ReplicaSet",
-    () => api.list(inApps(namespace, "replicasets")),
-    (found) => found.length === 1,
-  );
+  await api.untilCount(inApps(namespace, "replicasets"), 1);
 }
 
 /** Like `begun`, and also waits for the pods. */
-async function deployed(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  await begun(t, api, namespace);
-  await eventually(
-    t,
-    "two pods",
-    () => api.list(inNamespace(namespace, "pods")),
-    (found) => found.length === 2,
-  );
+async function deployed(api: ApiClient, namespace: string): Promise<void> {
+  await begun(api, namespace);
+  await api.untilCount(inNamespace(namespace, "pods"), 2);
   await until("the ReplicaSet to say so", waitMs, async () => {
     const [set] = await api.list(inApps(namespace, "replicasets"));
     const { generation } = (set?.["metadata"] ?? {}) as { readonly generation?: number };
@@ -88,24 +59,24 @@ async function remove(api: ApiClient, namespace: string, propagationPolicy: stri
 }
 
 /** Deletes a Deployment after all its pods exist, and again while they may still be being created. */
-async function deploymentGoes(t: Test, api: ApiClient, namespace: string): Promise<void> {
+async function deploymentGoes(api: ApiClient, namespace: string): Promise<void> {
   const paths = [inApps(namespace, "deployments"), inApps(namespace, "replicasets"), inNamespace(namespace, "pods")];
   for (const make of [deployed, begun]) {
-    await make(t, api, namespace);
+    await make(api, namespace);
     await remove(api, namespace, "Background");
-    for (const path of paths) await eventually(t, `${path} is empty`, () => api.list(path), isEmpty);
+    for (const path of paths) await api.untilCount(path, 0);
   }
 }
 
 /** Waits for garbage in another namespace to be collected, which shows that everything queued earlier was processed. */
-async function deploymentOrphans(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  await deployed(t, api, namespace);
+test("a Deployment's ReplicaSet and pods are deleted, unless they are orphaned", async (t, api, namespace) => {
+  await deployed(api, namespace);
   await remove(api, namespace, "Orphan");
-  await eventually(t, "no Deployment", () => api.list(inApps(namespace, "deployments")), isEmpty);
+  await api.untilCount(inApps(namespace, "deployments"), 0);
   await isOrphaned(t, api, namespace);
-  await deploymentGoes(t, api, await api.makeNamespace());
+  await deploymentGoes(api, await api.makeNamespace());
   await isOrphaned(t, api, namespace);
-}
+});
 
 async function isOrphaned(t: Test, api: ApiClient, namespace: string): Promise<void> {
   const sets = await api.list(inApps(namespace, "replicasets"));
@@ -114,7 +85,7 @@ async function isOrphaned(t: Test, api: ApiClient, namespace: string): Promise<v
   t.equal((await api.list(inNamespace(namespace, "pods"))).length, 2, "and its pods");
 }
 
-async function dependencyCircle(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a circle of owners does not block garbage collection", async (t, api, namespace) => {
   const pods = inNamespace(namespace, "pods");
   const uids = new Map<string, string>();
   for (const name of ["pod1", "pod2", "pod3"]) {
@@ -134,35 +105,22 @@ async function dependencyCircle(t: Test, api: ApiClient, namespace: string): Pro
     propagationPolicy: "Foreground",
     preconditions: { uid: uids.get("pod1") ?? "" },
   });
-  await eventually(t, "no pod is left", () => api.list(pods), isEmpty);
-}
+  await api.untilCount(pods, 0);
+});
 
-async function rootCa(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("every namespace has kube-root-ca.crt", async (t, api, namespace) => {
   const path = inNamespace(namespace, "configmaps/kube-root-ca.crt");
-  const uidOf = (object: JsonObject): unknown => (object["metadata"] as JsonObject)["uid"];
   const first = await until("the CA", waitMs, () => api.get(path));
   t.match(first, { data: { "ca.crt": /BEGIN CERTIFICATE/ } });
   await api.delete(path, { gracePeriodSeconds: 0 });
-  const second = await until("another one", waitMs, async () => {
-    const found = await api.get(path);
-    return uidOf(found) === uidOf(first) ? undefined : found;
-  });
+  const second = await api.untilObject(path, (found) => uidOf(found) !== uidOf(first));
   t.same(second["data"], first["data"], "deleted, it comes back");
-  const emptied = {
-    apiVersion: "v1",
-    kind: "ConfigMap",
-    metadata: { name: "kube-root-ca.crt" },
-    data: { "ca.crt": "" },
-  };
-  await api.update(path, emptied);
-  const healed = await until("the CA again", waitMs, async () => {
-    const { data } = await api.get(path);
-    return (data as JsonObject)["ca.crt"] === "" ? undefined : data;
-  });
-  t.same(healed, first["data"], "changed, it is set right");
-}
+  await api.update(path, { metadata: { name: "kube-root-ca.crt" }, data: { "ca.crt": "" } });
+  const healed = await api.untilObject(path, ({ data }) => (data as JsonObject)["ca.crt"] !== "");
+  t.same(healed["data"], first["data"], "changed, it is set right");
+});
 
-async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("custom Endpoints are mirrored to an EndpointSlice", async (t, api, namespace) => {
   const name = "example-custom-endpoints";
   const ports = [{ name: "web", port: 80, targetPort: 80, protocol: "TCP" }];
   const metadata = { name };
@@ -197,34 +155,26 @@ async function mirrored(t: Test, api: ApiClient, namespace: string): Promise<voi
     t.same([numbers, (current["endpoints"] as Objects).length], [[80], 1], "one port and one endpoint");
   }
   await api.delete(`${endpoints}/${name}`);
-  await eventually(t, "no slice", () => api.list(slicesOf(namespace, name)), isEmpty);
-}
+  await api.untilCount(slicesOf(namespace, name), 0);
+});
 
 const unmatched = { selector: { "does-not-match-anything": "true" }, ports: [{ name: "https", port: 443 }] };
 
-async function emptyEndpoints(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a Service that selects no pod has empty Endpoints and an empty slice", async (t, api, namespace) => {
   const name = "example-empty-selector";
   const service = { apiVersion: "v1", kind: "Service", metadata: { name }, spec: unmatched };
   await api.create(inNamespace(namespace, "services"), service);
   const path = inNamespace(namespace, `endpoints/${name}`);
   const made = await until("Endpoints", waitMs, () => api.get(path));
   t.same(made["subsets"] ?? [], [], "without addresses");
-  await api.delete(inNamespace(namespace, `services/${name}`));
-  await eventually(t, "the Endpoints are gone", () => isGone(api, path), isEmpty);
-}
-
-async function emptySlices(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const name = "example-empty-selector";
-  const service = { apiVersion: "v1", kind: "Service", metadata: { name }, spec: unmatched };
-  await api.create(inNamespace(namespace, "services"), service);
-  const list = (): Promise<Objects> => api.list(slicesOf(namespace, name));
-  const [slice] = await eventually(t, "one slice", list, (found) => found.length === 1);
+  const [slice] = await api.untilCount(slicesOf(namespace, name), 1);
   t.same(slice?.["endpoints"] ?? [], [], "without endpoints");
   const { labels } = slice?.["metadata"] as JsonObject;
   t.hasStrict(labels, { "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io" });
   await api.delete(inNamespace(namespace, `services/${name}`));
-  await eventually(t, "the slice is gone", list, isEmpty);
-}
+  await api.untilGone(path);
+  await api.untilCount(slicesOf(namespace, name), 0);
+});
 
 /** Schedules a pod on a node that reports Ready but has no kubelet. */
 async function scheduled(t: Test, api: ApiClient, namespace: string, overhead: JsonObject | undefined): Promise<void> {
@@ -241,12 +191,8 @@ async function scheduled(t: Test, api: ApiClient, namespace: string, overhead: J
   const pods = inNamespace(namespace, "pods");
   const spec = { ...template.spec, runtimeClassName: metadata.name };
   await api.create(pods, { apiVersion: "v1", kind: "Pod", metadata: { name: "test-runtimeclass" }, spec });
-  const found = await eventually(
-    t,
-    "every pod is scheduled",
-    () => api.list(pods),
-    (list) => list.every((pod) => (pod["spec"] as JsonObject)["nodeName"] === namespace),
-  );
+  await api.untilObject(`${pods}/test-runtimeclass`, (pod) => (pod["spec"] as JsonObject)["nodeName"] === namespace);
+  const found = await api.list(pods);
   t.same(found.map(nameOf), ["test-runtimeclass"]);
   t.same((found[0]?.["spec"] as JsonObject)["overhead"], overhead);
   await api.delete(`${pods}/test-runtimeclass`, { gracePeriodSeconds: 0 });
@@ -254,48 +200,5 @@ async function scheduled(t: Test, api: ApiClient, namespace: string, overhead: J
   await api.delete(`${classes}/${metadata.name}`);
 }
 
-await conformance(
-  {
-    Namespaces: [
-      {
-        name: "should ensure that all services are removed when a namespace is deleted [Serial]",
-        steps: namespaceServices,
-      },
-    ],
-    "Garbage collector": [
-      { name: "should delete RS created by deployment when not orphaning", steps: deploymentGoes },
-      {
-        name: "should orphan RS created by deployment when deleteOptions.PropagationPolicy is Orphan",
-        steps: deploymentOrphans,
-      },
-      { name: "should not be blocked by dependency circle", steps: dependencyCircle },
-    ],
-    ServiceAccounts: [{ name: "should guarantee kube-root-ca.crt exist in any namespace", steps: rootCa }],
-    EndpointSliceMirroring: [
-      { name: "should mirror a custom Endpoints resource through create update and delete", steps: mirrored },
-    ],
-    EndpointsController: [
-      {
-        name: "should create and delete Endpoints for a Service with a selector that matches no pods",
-        steps: emptyEndpoints,
-      },
-    ],
-    EndpointSlice: [
-      {
-        name: "should create and delete EndpointSlices for a Service with a selector that matches no pods",
-        steps: emptySlices,
-      },
-    ],
-    RuntimeClass: [
-      {
-        name: "should schedule a Pod requesting a RuntimeClass without PodOverhead",
-        steps: (t, api, namespace) => scheduled(t, api, namespace, undefined),
-      },
-      {
-        name: "should schedule a Pod requesting a RuntimeClass and initialize its Overhead",
-        steps: (t, api, namespace) => scheduled(t, api, namespace, { cpu: "10m", memory: "1Mi" }),
-      },
-    ],
-  },
-  { start: startComponents },
-);
+for (const overhead of [undefined, { cpu: "10m", memory: "1Mi" }])
+  test(`a RuntimeClass with the overhead ${JSON.stringify(overhead)}`, (...given) => scheduled(...given, overhead));

@@ -1,26 +1,19 @@
 // CustomResourceDefinitions: defaulting, field validation, watches and discovery.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
-import { type ApiClient, patchTypes } from "./api-client.ts";
+import { patchTypes } from "./api-client.ts";
 import { nameOf, updateLatest, versionOf } from "./objects.ts";
 import { aggregatedType, isDiscovered } from "./discovered.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
 import { anySchema, define, definitions, type Definition, type DefinitionOptions, undefine } from "./definitions.ts";
 import type { WatchStream } from "./watch-stream.ts";
 import { until } from "../support/until.ts";
 
+// The deletion of a definition takes two seconds.
+const test = await conformance({ jobs: 8 });
 const waitMs = 30_000;
 const word = (namespace: string, i = 0): string => `noxu${namespace.replace(/\D/g, "")}x${i}`;
 
-async function simple(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const definition = await define(api, word(namespace));
-  t.hasStrict(definition.object, {
-    status: { conditions: [{ type: "NamesAccepted" }, { type: "Established", status: "True" }] },
-  });
-  await undefine(t, api, definition);
-}
-
-async function listed(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("definitions are listed and deleted by label", async (t, api, namespace) => {
   const labels = { "list-test": namespace };
   const all: Definition[] = [];
   for (let i = 0; i < 10; i++) all.push(await define(api, word(namespace, i), { labels }));
@@ -32,13 +25,15 @@ async function listed(t: Test, api: ApiClient, namespace: string): Promise<void>
   t.equal(found.length, 10);
   t.same(specs(found), specs(all.map(({ object }) => object)), "each as it was made");
   await api.delete(selected);
-  await until("the labelled ones to go", waitMs, async () => (await api.list(selected)).length === 0 || undefined);
+  await api.untilCount(selected, 0);
   t.hasStrict(await api.get(other.path), { metadata: { name: other.name } }, "the other one stays");
   await undefine(t, api, other);
-}
+});
 
-async function status(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a definition's status is read, updated and patched", async (t, api, namespace) => {
   const definition = await define(api, word(namespace));
+  const conditions = [{ type: "NamesAccepted" }, { type: "Established", status: "True" }];
+  t.hasStrict(definition.object, { status: { conditions } });
   const path = `${definition.path}/status`;
   t.same((await api.get(path))["spec"], definition.object["spec"]);
   // This is how Go clients serialize a condition that has only a message.
@@ -56,9 +51,9 @@ async function status(t: Test, api: ApiClient, namespace: string): Promise<void>
   const patched = await api.patch(path, patch, "json");
   t.strictSame(saying(patched, "patched"), [{ ...condition, message: "patched" }], "and a patch");
   await undefine(t, api, definition);
-}
+});
 
-async function defaults(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("defaults apply to requests and to stored objects", async (t, api, namespace) => {
   const text = { type: "string" };
   const definition = await define(api, word(namespace), { schema: { ...anySchema, properties: { a: text, b: text } } });
   const create = (name: string): Promise<JsonObject> =>
@@ -68,10 +63,7 @@ async function defaults(t: Test, api: ApiClient, namespace: string): Promise<voi
   const at = (field: string): string => `/spec/versions/0/schema/openAPIV3Schema/properties/${field}/default`;
   await api.patch(definition.path, [{ op: "add", path: at("a"), value: "A" }], "json");
   const read = (name: string, field: string): Promise<JsonObject> =>
-    until(`${field} of ${name}`, waitMs, async () => {
-      const object = await api.get(`${definition.collection}/${name}`);
-      return field in object ? object : undefined;
-    });
+    api.untilObject(`${definition.collection}/${name}`, (object) => field in object);
   t.hasStrict(await read("cr-1", "a"), { a: "A" }, "what is stored without it is read with the default");
   const second = await create("cr-2");
   t.hasStrict(second, { a: "A" }, "what is made gets it too");
@@ -83,9 +75,9 @@ async function defaults(t: Test, api: ApiClient, namespace: string): Promise<voi
   t.hasStrict(await read("cr-2", "b"), { a: "A", b: "B" }, "a default that was stored stays");
   t.ok(versionOf(second) > versionOf(first), "versions grow");
   await undefine(t, api, definition);
-}
+});
 
-async function watched(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("custom resources are watched by name", async (t, api, namespace) => {
   const definition = await define(api, word(namespace));
   const names = ["name1", "name2"] as const;
   const watches = new Map<string, WatchStream>();
@@ -117,11 +109,13 @@ async function watched(t: Test, api: ApiClient, namespace: string): Promise<void
   await make(names[0]);
   for (const watch of watches.values()) watch.close();
   await undefine(t, api, definition);
-}
+});
 
 const aggregated = { accept: aggregatedType };
 
-async function inDiscovery(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("definitions and their resources are in discovery", async (t, api, namespace) => {
+  const own = { resource: "customresourcedefinitions", kind: "CustomResourceDefinition", namespaced: false };
+  await isDiscovered(t, api, { apiVersion: "apiextensions.k8s.io/v1", ...own });
   const group = `group-${namespace}.example.com`;
   const definition = await define(api, word(namespace), {
     group,
@@ -138,7 +132,7 @@ async function inDiscovery(t: Test, api: ApiClient, namespace: string): Promise<
   const resources = [{ resource: definition.plural, scope: "Namespaced", responseKind: { kind: definition.kind } }];
   t.hasStrict(found, { versions: [{ version: "v1", freshness: "Current", resources }] });
   await undefine(t, api, definition);
-}
+});
 
 const port = {
   type: "object",
@@ -176,9 +170,8 @@ const embedded = {
 const rest = ['  cronSpec: "* * * * */5"', "  ports:", "  - name: x", "    containerPort: 80", "    protocol: TCP"];
 
 /** Applies these lines with strict field validation. @param expected the error, or undefined if they are accepted */
-const applied =
-  (options: DefinitionOptions, lines: readonly string[], expected?: RegExp): TestCase["steps"] =>
-  async (t, api, namespace) => {
+function testApply(name: string, options: DefinitionOptions, lines: readonly string[], expected?: RegExp): void {
+  test(`a strict apply with ${name}`, async (t, api, namespace) => {
     const definition = await define(api, word(namespace), { versions: ["v1beta1", "v1"], ...options });
     // The empty first line counts in the line numbers of errors.
     const text = ["", `apiVersion: ${definition.apiVersion}`, `kind: ${definition.kind}`, ...lines, ...rest].join("\n");
@@ -187,75 +180,30 @@ const applied =
     if (expected === undefined) t.hasStrict(res, { code: 201, body: { metadata: { name: "mytest" } } });
     else t.match([res.code >= 400, res.text], [true, expected]);
     await undefine(t, api, definition);
-  };
+  });
+}
 const named = ["metadata:", "  name: mytest"];
 
-await conformance(
-  {
-    "CustomResourceDefinition resources": [
-      {
-        name: "Simple CustomResourceDefinition creating/deleting custom resource definition objects works",
-        steps: simple,
-      },
-      { name: "Simple CustomResourceDefinition listing custom resource definition objects works", steps: listed },
-      {
-        name: "Simple CustomResourceDefinition getting/updating/patching custom resource definition status sub-resource works",
-        steps: status,
-      },
-      {
-        name: "should include custom resource definition resources in discovery documents",
-        steps: (t, api) =>
-          isDiscovered(t, api, {
-            apiVersion: "apiextensions.k8s.io/v1",
-            resource: "customresourcedefinitions",
-            kind: "CustomResourceDefinition",
-            namespaced: false,
-          }),
-      },
-      { name: "custom resource defaulting for requests and from storage works", steps: defaults },
-    ],
-    "CustomResourceDefinition Watch": [
-      { name: "CustomResourceDefinition Watch watch on custom resource definition objects", steps: watched },
-    ],
-    AggregatedDiscovery: [{ name: "should support aggregated discovery interface for CRDs", steps: inDiscovery }],
-    FieldValidation: [
-      {
-        name: "should create/apply a valid CR for CRD with validation schema",
-        steps: applied({ schema: specSchema() }, [...named, "spec:", "  foo: foo1"]),
-      },
-      {
-        name: "should create/apply a CR with unknown fields for CRD with no validation schema",
-        steps: applied({}, [...named, "spec:", "  unknown: uk1"]),
-      },
-      {
-        name: "should create/apply an invalid CR with extra properties for CRD with validation schema",
-        steps: applied(
-          { schema: specSchema() },
-          [...named, "unknownField: unknown", "spec:", "  foo: foo1"],
-          /\.unknownField: field not declared in schema/,
-        ),
-      },
-      {
-        name: "should detect unknown metadata fields in both the root and embedded object of a CR",
-        steps: applied(
-          { schema: specSchema(preserving, { template: embedded }) },
-          [
-            ...[...named, "  unknownMeta: unknown", "spec:", "  template:", "    apiversion: foo/v1", "    kind: Sub"],
-            ...["    metadata: { unknownSubMeta: unknown, name: subobject, namespace: other }", "  foo: foo1"],
-          ],
-          /\.(spec\.template\.metadata\.unknownSubMeta|metadata\.unknownMeta): field not declared in schema/,
-        ),
-      },
-      {
-        name: "should detect duplicates in a CR when preserving unknown fields",
-        steps: applied(
-          { schema: specSchema(preserving) },
-          [...named, "spec:", "  unknown: uk1", "  foo: foo1", "  foo: foo2"],
-          /line 9: key \\"foo\\" already set in map/,
-        ),
-      },
-    ],
-  },
-  // The deletion of a definition takes two seconds.
-  { jobs: 8 },
+testApply("valid fields", { schema: specSchema() }, [...named, "spec:", "  foo: foo1"]);
+testApply("unknown fields and no schema", {}, [...named, "spec:", "  unknown: uk1"]);
+testApply(
+  "an undeclared field",
+  { schema: specSchema() },
+  [...named, "unknownField: unknown", "spec:", "  foo: foo1"],
+  /\.unknownField: field not declared in schema/,
+);
+testApply(
+  "unknown metadata in the root and in an embedded object",
+  { schema: specSchema(preserving, { template: embedded }) },
+  [
+    ...[...named, "  unknownMeta: unknown", "spec:", "  template:", "    apiversion: foo/v1", "    kind: Sub"],
+    ...["    metadata: { unknownSubMeta: unknown, name: subobject, namespace: other }", "  foo: foo1"],
+  ],
+  /\.(spec\.template\.metadata\.unknownSubMeta|metadata\.unknownMeta): field not declared in schema/,
+);
+testApply(
+  "a duplicate among preserved fields",
+  { schema: specSchema(preserving) },
+  [...named, "spec:", "  unknown: uk1", "  foo: foo1", "  foo: foo2"],
+  /line 9: key \\"foo\\" already set in map/,
 );

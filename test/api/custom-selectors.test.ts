@@ -1,12 +1,12 @@
 // Field selectors on a CRD's selectable fields, in lists and watches of each version.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
-import type { ApiClient } from "./api-client.ts";
 import { nameOf } from "./objects.ts";
 import { conformance } from "./conformance.ts";
 import { define, undefine } from "./definitions.ts";
 
-async function selected(t: Test, api: ApiClient, namespace: string): Promise<void> {
+const test = await conformance();
+// Upstream's test also has a conversion webhook, and selects by two fields.
+test("custom resources are listed, watched and deleted by a field", async (t, api, namespace) => {
   const versions = ["v1", "v2"];
   const schema = { type: "object", properties: { hostPort: { type: "string" } } };
   const definition = await define(api, `selected${namespace.replace(/\D/g, "")}`, {
@@ -20,9 +20,6 @@ async function selected(t: Test, api: ApiClient, namespace: string): Promise<voi
     const objects = `/apis/${group}/${version}/namespaces/${namespace}/${plural}`;
     const fieldSelector = "hostPort=host1:80";
     const watch = await api.watch(objects, { fieldSelector });
-    t.teardown(() => {
-      watch.close();
-    });
     const make = (name: string, hostPort: string): Promise<JsonObject> =>
       api.create(objects, {
         apiVersion: `${group}/${version}`,
@@ -52,14 +49,4 @@ async function selected(t: Test, api: ApiClient, namespace: string): Promise<voi
     await api.delete(objects);
   }
   await undefine(t, api, definition);
-}
-
-await conformance({
-  CustomResourceFieldSelectors: [
-    {
-      name: "CustomResourceFieldSelectors MUST list and watch custom resources matching the field selector",
-      steps: selected,
-      missing: "a webhook that converts between the versions; selection by two fields",
-    },
-  ],
 });

@@ -72,6 +72,6 @@ async function isServed(api: ApiClient, group: string, version: string, plural: 
 /** Deletes it and waits until it is gone. */
 export async function undefine(t: Test, api: ApiClient, { name, path }: Definition): Promise<void> {
   await api.delete(path);
-  await until(`${name} to go`, servedMs, async () => (await api.call("GET", path)).code === 404 || undefined);
+  await api.untilGone(path);
   t.pass(`${name} is deleted`);
 }

@@ -1,11 +1,11 @@
 // The server's self-description: both forms of discovery, /version, tables, and the `kubernetes` Service.
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Test } from "tap";
-import type { ApiClient } from "./api-client.ts";
 import { nameOf } from "./objects.ts";
 import { aggregatedType } from "./discovered.ts";
 import { conformance } from "./conformance.ts";
 
+const test = await conformance();
 type Objects = readonly JsonObject[];
 /** One required resource for each group version. */
 const wanted: readonly (readonly [group: string, version: string, resource: string])[] = [
@@ -44,7 +44,7 @@ function hasAllWanted(t: Test, items: Objects, where: (group: string) => boolean
   }
 }
 
-async function acceptHeaders(t: Test, api: ApiClient): Promise<void> {
+test("the Accept header selects the form of discovery", async (t, api) => {
   for (const path of ["/api", "/apis"]) {
     const group = "g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
     for (const accept of [
@@ -67,9 +67,9 @@ async function acceptHeaders(t: Test, api: ApiClient): Promise<void> {
       ["application/json", path === "/api" ? "APIVersions" : "APIGroupList"],
     );
   }
-}
+});
 
-async function locates(t: Test, api: ApiClient): Promise<void> {
+test("each group version lists its resources", async (t, api) => {
   const groups = (await api.get("/apis"))["groups"] as Objects;
   t.ok(groups.length > 10);
   for (const { versions } of groups) {
@@ -88,9 +88,9 @@ async function locates(t: Test, api: ApiClient): Promise<void> {
       `${resource} in ${groupVersion}`,
     );
   }
-}
+});
 
-async function preferredVersions(t: Test, api: ApiClient): Promise<void> {
+test("each group has its preferred version", async (t, api) => {
   const groups = (await api.get("/apis/"))["groups"] as Objects;
   t.ok(groups.length > 0);
   for (const apiGroup of groups) {
@@ -102,15 +102,15 @@ async function preferredVersions(t: Test, api: ApiClient): Promise<void> {
     const versions = (group["versions"] as Objects).map((version) => version["groupVersion"]);
     t.ok(versions.includes(preferred), `${name} has its preferred version ${preferred}`);
   }
-}
+});
 
-async function version(t: Test, api: ApiClient): Promise<void> {
+test("the server reports its version", async (t, api) => {
   const { major, minor } = await api.get("/version");
   t.match([major, minor], [/^[1-9]$/, /^\d+$/]);
-}
+});
 
 /** Both name the same addresses and ports. */
-async function ownEndpoints(t: Test, api: ApiClient): Promise<void> {
+test("Endpoints and EndpointSlices point to the API server", async (t, api) => {
   const service = await api.get("/api/v1/namespaces/default/services/kubernetes");
   t.hasStrict(service, { spec: { ports: [{ name: "https", port: 443 }] } });
   const { subsets } = (await api.get("/api/v1/namespaces/default/endpoints/kubernetes")) as {
@@ -136,9 +136,9 @@ async function ownEndpoints(t: Test, api: ApiClient): Promise<void> {
     ),
   );
   t.same(ofSlices, ofEndpoints);
-}
+});
 
-async function noTable(t: Test, api: ApiClient): Promise<void> {
+test("a table of a kind without metadata is not acceptable", async (t, api) => {
   const review = {
     apiVersion: "authorization.k8s.io/v1",
     kind: "SelfSubjectAccessReview",
@@ -150,19 +150,4 @@ async function noTable(t: Test, api: ApiClient): Promise<void> {
   t.hasStrict([rejected.code, rejected.body["kind"], rejected.body["reason"]], [406, "Status", "NotAcceptable"]);
   const plain = await api.call("POST", path, review, { accept: `${table},application/json` });
   t.hasStrict([plain.code, plain.body["kind"]], [201, "SelfSubjectAccessReview"], "what else is accepted is given");
-}
-
-await conformance({
-  AggregatedDiscovery: [
-    { name: "should support raw aggregated discovery endpoint Accept headers", steps: acceptHeaders },
-  ],
-  Discovery: [
-    { name: "should locate the groupVersion and a resource within each APIGroup", steps: locates },
-    { name: "should validate PreferredVersion for each APIGroup", steps: preferredVersions },
-  ],
-  "server version": [{ name: "should find the server version", steps: version }],
-  "API Server": [{ name: "should have Endpoints and EndpointSlices pointing to API Server", steps: ownEndpoints }],
-  "Servers with support for Table transformation": [
-    { name: "should return a 406 for a backend which does not implement metadata", steps: noTable },
-  ],
 });

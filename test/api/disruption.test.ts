@@ -5,18 +5,16 @@ import type { ApiClient } from "./api-client.ts";
 import { changeByPatch, merged, nameOf, updateLatest } from "./objects.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
-import { until } from "../support/until.ts";
 
-const waitMs = 30_000;
+const test = await conformance({ start: startComponents });
 const budgets = (namespace: string): string => `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`;
 
 /** Waits until the controller has observed the budget's current generation. */
 async function isProcessed(t: Test, api: ApiClient, path: string): Promise<void> {
-  const { status } = await until(`${path} to be looked at`, waitMs, async () => {
-    const budget = await api.get(path);
+  const { status } = await api.untilObject(path, (budget) => {
     const { generation } = budget["metadata"] as { readonly generation: number };
     const { observedGeneration } = (budget["status"] ?? {}) as { readonly observedGeneration?: number };
-    return observedGeneration === generation ? budget : undefined;
+    return observedGeneration === generation;
   });
   t.hasStrict(status, { currentHealthy: 0, disruptionsAllowed: 0, expectedPods: 0 });
 }
@@ -35,7 +33,7 @@ async function make(
   await isProcessed(t, api, `${budgets(namespace)}/${name}`);
 }
 
-async function collection(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("budgets are listed in all namespaces and deleted in one", async (t, api, namespace) => {
   const other = await api.makeNamespace();
   await make(t, api, namespace, "foo", 2);
   await make(t, api, namespace, "foo2", "1%");
@@ -47,9 +45,9 @@ async function collection(t: Test, api: ApiClient, namespace: string): Promise<v
   await api.delete(budgets(namespace));
   t.same(await api.list(budgets(namespace)), []);
   t.same((await api.list(everywhere)).map(nameOf), ["foo3"], "only in its namespace");
-}
+});
 
-async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("the controller observes each change of a budget", async (t, api, namespace) => {
   const path = `${budgets(namespace)}/foo`;
   await make(t, api, namespace, "foo", "1%");
   const minAvailable = (text: string): JsonObject => ({ spec: { minAvailable: text } });
@@ -61,17 +59,4 @@ async function lifecycle(t: Test, api: ApiClient, namespace: string): Promise<vo
   await isProcessed(t, api, path);
   await api.delete(path);
   t.hasStrict(await api.call("GET", path), { code: 404, body: { reason: "NotFound" } });
-}
-
-await conformance(
-  {
-    DisruptionController: [
-      {
-        name: "Listing PodDisruptionBudgets for all namespaces should list and delete a collection of PodDisruptionBudgets",
-        steps: collection,
-      },
-      { name: "should create a PodDisruptionBudget", steps: lifecycle },
-    ],
-  },
-  { start: startComponents },
-);
+});

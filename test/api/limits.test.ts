@@ -1,10 +1,9 @@
 // LimitRanges: the defaults and bounds for each object in a namespace.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
-import type { ApiClient } from "./api-client.ts";
 import { nameOf, updateLatest } from "./objects.ts";
 import { conformance } from "./conformance.ts";
 
+const test = await conformance();
 type Amounts = readonly [cpu: string, memory: string, storage: string];
 const amounts = ([cpu, memory, storage]: Amounts): JsonObject => ({ cpu, memory, "ephemeral-storage": storage });
 const pod = (name: string, requests: JsonObject, limits: JsonObject): JsonObject => ({
@@ -16,11 +15,9 @@ const pod = (name: string, requests: JsonObject, limits: JsonObject): JsonObject
 const resourcesOf = ({ spec }: JsonObject): readonly unknown[] =>
   (spec as { readonly containers: readonly JsonObject[] }).containers.map(({ resources }) => resources);
 
-async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<void> {
-  const [collection, pods] = ["limitranges", "pods"].map((plural) => `/api/v1/namespaces/${namespace}/${plural}`) as [
-    string,
-    string,
-  ];
+test("pods get the defaults of a LimitRange and must keep its bounds", async (t, api, namespace) => {
+  const collection = `/api/v1/namespaces/${namespace}/limitranges`;
+  const pods = `/api/v1/namespaces/${namespace}/pods`;
   const [min, max] = [amounts(["50m", "100Mi", "100Gi"]), amounts(["500m", "500Mi", "500Gi"])];
   const defaultRequest = amounts(["100m", "200Mi", "200Gi"]);
   const labels = { time: "now" };
@@ -29,9 +26,6 @@ async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<v
   t.same(items, []);
   const { resourceVersion } = metadata as { readonly resourceVersion: string };
   const watch = await api.watch(collection, { labelSelector: "time=now", resourceVersion });
-  t.teardown(() => {
-    watch.close();
-  });
   const path = `${collection}/limit-range`;
   const kind = { apiVersion: "v1", kind: "LimitRange" };
   await api.create(collection, { ...kind, metadata: { name: "limit-range", labels }, spec: { limits } });
@@ -64,13 +58,4 @@ async function limitRange(t: Test, api: ApiClient, namespace: string): Promise<v
   await api.delete(path, { gracePeriodSeconds: 30 });
   t.same(await api.list(collection), []);
   await api.create(pods, large("no-longer-too-large"));
-}
-
-await conformance({
-  LimitRange: [
-    {
-      name: "should create a LimitRange with defaults and ensure pod has those defaults applied.",
-      steps: limitRange,
-    },
-  ],
 });

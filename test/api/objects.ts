@@ -1,7 +1,7 @@
 // Reads and changes API objects.
 import type { Test } from "tap";
 import { applyMergePatch } from "@triarch/api";
-import type { JsonObject } from "@triarch/apimachinery";
+import { objectAt, textAt, type JsonObject } from "@triarch/apimachinery";
 import type { ApiClient, PatchType } from "./api-client.ts";
 
 export function merged(object: JsonObject, patch: JsonObject): JsonObject {
@@ -39,11 +39,22 @@ export async function updateLatest(
   }
 }
 
-export function nameOf(object: JsonObject): string {
-  const { name } = (object["metadata"] ?? {}) as { readonly name?: string };
-  return name ?? "";
-}
+export const nameOf = (object: JsonObject): string => textAt(objectAt(object, "metadata"), "name");
+export const uidOf = (object: JsonObject): string => textAt(objectAt(object, "metadata"), "uid");
 
 export function versionOf(object: JsonObject): bigint {
   return BigInt((object["metadata"] as { readonly resourceVersion: string }).resourceVersion);
 }
+
+export const condition = (type: string): JsonObject => ({
+  type,
+  status: "True",
+  reason: "E2E",
+  message: "Set from an e2e test",
+});
+export const conditionsOf = (object: JsonObject): readonly JsonObject[] =>
+  ((object["status"] as JsonObject)["conditions"] ?? []) as readonly JsonObject[];
+export const withCondition = (object: JsonObject, type: string): JsonObject => ({
+  ...object,
+  status: { ...(object["status"] as JsonObject), conditions: [...conditionsOf(object), condition(type)] },
+});

@@ -1,9 +1,9 @@
 // Pod behaviour that only the API server decides: classes, sysctls, tokens and field validation.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
-import { patchTypes, type ApiClient } from "./api-client.ts";
+import { patchTypes } from "./api-client.ts";
 import { conformance } from "./conformance.ts";
 
+const test = await conformance();
 const pods = (namespace: string): string => `/api/v1/namespaces/${namespace}/pods`;
 const pod = (name: string, spec: JsonObject, metadata: JsonObject = {}): JsonObject => ({
   apiVersion: "v1",
@@ -12,13 +12,13 @@ const pod = (name: string, spec: JsonObject, metadata: JsonObject = {}): JsonObj
   spec: { containers: [{ name: "c", image: "i" }], ...spec },
 });
 
-async function qosClass(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("equal requests and limits make a pod Guaranteed", async (t, api, namespace) => {
   const resources = { requests: { cpu: "100m", memory: "100Mi" }, limits: { cpu: "100m", memory: "100Mi" } };
   await api.create(pods(namespace), pod("qos", { containers: [{ name: "agnhost", image: "i", resources }] }));
   t.hasStrict(await api.get(`${pods(namespace)}/qos`), { status: { qosClass: "Guaranteed" } });
-}
+});
 
-async function invalidSysctls(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("invalid sysctls are rejected", async (t, api, namespace) => {
   const sysctls = [
     { name: "foo-", value: "bar" },
     { name: "kernel.shmmax", value: "100000000" },
@@ -30,22 +30,13 @@ async function invalidSysctls(t: Test, api: ApiClient, namespace: string): Promi
   const message = body["message"] as string;
   for (const name of ["foo-", "bar.."]) t.ok(message.includes(`Invalid value: "${name}"`), name);
   for (const name of ["safe-and-unsafe", "kernel.shmmax"]) t.notOk(message.includes(name), name);
-}
+});
 
 /** Tests all nine combinations: the pod's setting takes precedence over the service account's. */
-async function automount(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a pod or its account can opt out of the token", async (t, api, namespace) => {
   const accounts = `/api/v1/namespaces/${namespace}/serviceaccounts`;
-  const account = (name: string, automountServiceAccountToken: boolean): JsonObject => ({
-    apiVersion: "v1",
-    kind: "ServiceAccount",
-    metadata: { name },
-    automountServiceAccountToken,
-  });
-  for (const [name, mounts] of [
-    ["mount", true],
-    ["nomount", false],
-  ] as const)
-    await api.create(accounts, account(name, mounts));
+  for (const name of ["mount", "nomount"])
+    await api.create(accounts, { metadata: { name }, automountServiceAccountToken: name === "mount" });
   for (const said of [undefined, true, false]) {
     for (const serviceAccountName of ["default", "mount", "nomount"]) {
       const spec = { serviceAccountName, ...(said === undefined ? {} : { automountServiceAccountToken: said }) };
@@ -58,21 +49,9 @@ async function automount(t: Test, api: ApiClient, namespace: string): Promise<vo
       t.equal(isMounted, said ?? serviceAccountName !== "nomount", `${serviceAccountName}, pod: ${said}`);
     }
   }
-}
+});
 
-async function rejectsRuntimeClass(
-  t: Test,
-  api: ApiClient,
-  namespace: string,
-  runtimeClassName: string,
-): Promise<void> {
-  for (const path of [`${pods(namespace)}?dryRun=All`, pods(namespace)]) {
-    const { code, body } = await api.call("POST", path, pod("runtime", { runtimeClassName }));
-    t.hasStrict([code, body["reason"]], [403, "Forbidden"], path);
-  }
-}
-
-async function deletedRuntimeClass(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a pod with an unknown or deleted RuntimeClass is rejected", async (t, api, namespace) => {
   const classes = "/apis/node.k8s.io/v1/runtimeclasses";
   const name = `${namespace}-delete-me`;
   await api.create(classes, {
@@ -83,8 +62,13 @@ async function deletedRuntimeClass(t: Test, api: ApiClient, namespace: string): 
   });
   await api.delete(`${classes}/${name}`);
   t.equal((await api.call("GET", `${classes}/${name}`)).code, 404);
-  await rejectsRuntimeClass(t, api, namespace, name);
-}
+  for (const runtimeClassName of ["nonexistent", name]) {
+    for (const path of [`${pods(namespace)}?dryRun=All`, pods(namespace)]) {
+      const { code, body } = await api.call("POST", path, pod("runtime", { runtimeClassName }));
+      t.hasStrict([code, body["reason"]], [403, "Forbidden"], `${runtimeClassName}: ${path}`);
+    }
+  }
+});
 
 const deployment = (name: string): JsonObject => ({
   apiVersion: "apps/v1",
@@ -106,7 +90,7 @@ const untyped = { "content-type": [] };
  * Tests create and apply. Strict rejects the request and lists every problem, Warn lists them in headers, and Ignore
  * reports nothing.
  */
-async function unknownAndDuplicateFields(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("unknown and duplicate fields are detected", async (t, api, namespace) => {
   const collection = `/apis/apps/v1/namespaces/${namespace}/deployments`;
   const text = JSON.stringify(deployment("fv")).replace(
     '"spec":{',
@@ -142,9 +126,9 @@ async function unknownAndDuplicateFields(t: Test, api: ApiClient, namespace: str
   const query = "fieldManager=field_validation_mgr&fieldValidation=Strict";
   const applied = await api.call("PATCH", `${collection}/fv?${query}`, apply, { "content-type": patchTypes.apply });
   t.match([applied.code >= 400, applied.body["message"]], [true, /unknown1/], "and an apply");
-}
+});
 
-async function unknownMetadata(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("unknown metadata fields are detected", async (t, api, namespace) => {
   const collection = `/apis/apps/v1/namespaces/${namespace}/deployments`;
   const text = JSON.stringify(deployment("meta"))
     .replace('"metadata":{"name":"meta"', '"metadata":{"unknownMeta":"foo","name":"meta"')
@@ -153,26 +137,4 @@ async function unknownMetadata(t: Test, api: ApiClient, namespace: string): Prom
   t.equal(code, 400);
   t.match(body["message"], 'strict decoding error: unknown field "metadata.unknownMeta"');
   t.match(body["message"], 'unknown field "spec.template.metadata.unknownEmbedded"');
-}
-
-await conformance({
-  "Pods Extended": [
-    {
-      name: "Pods Set QOS Class should be set on Pods with matching resource requests and limits for memory and cpu",
-      steps: qosClass,
-    },
-  ],
-  Sysctls: [{ name: "should reject invalid sysctls [LinuxOnly]", steps: invalidSysctls }],
-  ServiceAccounts: [{ name: "should allow opting out of API token automount", steps: automount }],
-  RuntimeClass: [
-    {
-      name: "should reject a Pod requesting a non-existent RuntimeClass",
-      steps: (t, api, namespace) => rejectsRuntimeClass(t, api, namespace, `${namespace}-nonexistent`),
-    },
-    { name: "should reject a Pod requesting a deleted RuntimeClass", steps: deletedRuntimeClass },
-  ],
-  FieldValidation: [
-    { name: "should detect unknown and duplicate fields of a typed object", steps: unknownAndDuplicateFields },
-    { name: "should detect unknown metadata fields of a typed object", steps: unknownMetadata },
-  ],
 });

@@ -1,10 +1,10 @@
 // CEL admission policies that reject or mutate Deployments, each only in its own namespace.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
 import { until } from "../support/until.ts";
 
+const test = await conformance();
 const waitMs = 30_000;
 const root = "/apis/admissionregistration.k8s.io/v1";
 
@@ -45,9 +45,8 @@ function workload(kind: string, name: string, replicas: number): JsonObject {
   return { apiVersion: "apps/v1", kind, metadata: { name, labels }, spec };
 }
 
-const validated =
-  (allowedReplicas: number, spec: (namespace: string) => JsonObject): TestCase["steps"] =>
-  async (t: Test, api: ApiClient, namespace: string) => {
+function testValidation(name: string, allowedReplicas: number, spec: (namespace: string) => JsonObject): void {
+  test(`a policy validates with ${name}`, async (t, api, namespace) => {
     const unbind = await bind(api, namespace, "ValidatingAdmissionPolicy", spec(namespace));
     const path = (resource: string): string => `/apis/apps/v1/namespaces/${namespace}/${resource}`;
     const rejected = await until("the policy to reject", waitMs, async () => {
@@ -62,12 +61,12 @@ const validated =
     await api.create(path("replicasets"), workload("ReplicaSet", "non-replicated", 1));
     t.pass("and other kinds");
     await unbind();
-  };
+  });
+}
 
 /** @param mark a substring that only the mutated object contains */
-const mutated =
-  (expression: string, change: JsonObject, mark: string): TestCase["steps"] =>
-  async (t: Test, api: ApiClient, namespace: string) => {
+function testMutation(expression: string, change: JsonObject, mark: string): void {
+  test(`a policy applies ${expression}`, async (t, api, namespace) => {
     const mutations = [{ patchType: "ApplyConfiguration", applyConfiguration: { expression } }];
     const unbind = await bind(api, namespace, "MutatingAdmissionPolicy", { mutations, reinvocationPolicy: "Never" });
     const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
@@ -78,46 +77,29 @@ const mutated =
     await until("the policy to change", waitMs, isChanged);
     t.hasStrict(await api.create(path, workload("Deployment", "test-deployment", 1)), change);
     await unbind();
-  };
+  });
+}
 
-await conformance({
-  ValidatingAdmissionPolicy: [
+testValidation("the object and its namespace", 2, (namespace) => ({
+  validations: [
     {
-      name: "should validate against a Deployment",
-      steps: validated(2, (namespace) => ({
-        validations: [
-          {
-            expression: "object.spec.replicas > 1",
-            // Adding a string and a number fails, so the rejection uses a fallback message.
-            messageExpression: "'wants replicas > 1, got ' + object.spec.replicas",
-          },
-          { expression: `namespaceObject.metadata.name == '${namespace}'`, message: "the wrong namespace" },
-        ],
-      })),
+      expression: "object.spec.replicas > 1",
+      // Adding a string and a number fails, so the rejection uses a fallback message.
+      messageExpression: "'wants replicas > 1, got ' + object.spec.replicas",
     },
-    {
-      name: "should allow expressions to refer variables.",
-      steps: validated(3, () => ({
-        variables: [
-          { name: "replicas", expression: "object.spec.replicas" },
-          { name: "oddReplicas", expression: "variables.replicas % 2 == 1" },
-        ],
-        validations: [{ expression: "variables.replicas > 1" }, { expression: "variables.oddReplicas" }],
-      })),
-    },
+    { expression: `namespaceObject.metadata.name == '${namespace}'`, message: "the wrong namespace" },
   ],
-  MutatingAdmissionPolicy: [
-    {
-      name: "should mutate a Deployment",
-      steps: mutated("Object{spec: Object.spec{replicas: 1337}}", { spec: { replicas: 1337 } }, "1337"),
-    },
-    {
-      name: "should mutate a Deployment with annotations",
-      steps: mutated(
-        'Object{metadata: Object.metadata{annotations: {"mutated-by": "admission-policy"}}}',
-        { metadata: { annotations: { "mutated-by": "admission-policy" } } },
-        "admission-policy",
-      ),
-    },
+}));
+testValidation("variables", 3, () => ({
+  variables: [
+    { name: "replicas", expression: "object.spec.replicas" },
+    { name: "oddReplicas", expression: "variables.replicas % 2 == 1" },
   ],
-});
+  validations: [{ expression: "variables.replicas > 1" }, { expression: "variables.oddReplicas" }],
+}));
+testMutation("Object{spec: Object.spec{replicas: 1337}}", { spec: { replicas: 1337 } }, "1337");
+testMutation(
+  'Object{metadata: Object.metadata{annotations: {"mutated-by": "admission-policy"}}}',
+  { metadata: { annotations: { "mutated-by": "admission-policy" } } },
+  "admission-policy",
+);

@@ -1,9 +1,9 @@
 // CRD schemas in the OpenAPI document, and kubectl's validation and `explain` based on them.
 import type { JsonObject } from "@triarch/apimachinery";
-import t, { type Test } from "tap";
+import type { Test } from "tap";
 import type { ApiClient } from "./api-client.ts";
 import { updateLatest, versionOf } from "./objects.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
 import { anySchema, define, type Definition, type DefinitionOptions, undefine } from "./definitions.ts";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { clientProgram, type ClientProgram } from "../support/api-process.ts";
@@ -13,6 +13,7 @@ import { until } from "../support/until.ts";
 
 const skip = await needsKubectl();
 const program = (await findKubectl(top)) ?? "";
+const test = await conformance();
 const waitMs = 30_000;
 const looksInARow = 10;
 
@@ -86,9 +87,8 @@ async function publishes(t: Test, api: ApiClient, name: string, schema: JsonObje
 type Steps = (t: Test, api: ApiClient, crd: Definition, kubectl: ClientProgram, namespace: string) => Promise<void>;
 
 /** Runs `steps` with a CRD whose first version is published. @param published its expected schema in the document */
-const defined =
-  (options: DefinitionOptions, published: JsonObject, steps: Steps): TestCase["steps"] =>
-  async (t, api, namespace) => {
+function testSchema(name: string, options: DefinitionOptions, published: JsonObject, steps: Steps): void {
+  const run = async (t: Test, api: ApiClient, namespace: string): Promise<void> => {
     const word = `e2e${namespace.replace(/\D/g, "")}crd`;
     const crd = await define(api, word, { versions: ["v1"], namespaced: true, ...options });
     for (const version of options.versions ?? ["v1"]) await publishes(t, api, typeName(crd, version), published);
@@ -100,6 +100,8 @@ const defined =
     for (const version of new Set([...(options.versions ?? []), ...versions.map(({ name }) => name)]))
       await publishes(t, api, typeName(crd, version), undefined);
   };
+  test(name, run, { skip });
+}
 
 const cr = ({ apiVersion, kind }: Definition, more: JsonObject): string =>
   JSON.stringify({ apiVersion, kind, metadata: { name: "test-cr" }, ...more });
@@ -152,10 +154,10 @@ const withSchema: Steps = async (t, _api, crd, kubectl, namespace) => {
 };
 
 const open =
-  (more: JsonObject, explained: (crd: Definition) => RegExp): Steps =>
+  (more: JsonObject, explained: RegExp): Steps =>
   async (t, _api, crd, kubectl, namespace) => {
     await accepts(t, kubectl, namespace, crd, more);
-    t.match(await kubectl.must(["explain", crd.plural]), explained(crd));
+    t.match(await kubectl.must(["explain", crd.plural]), explained);
   };
 
 /** A second definition beside the first; both are published. */
@@ -197,74 +199,24 @@ const groupOf = (name: string): string => `crd-publish-openapi-test-${name}.exam
 const common = groupOf("common-group");
 const whole = { type: "object" };
 const unknownFields = { a: { b: [{ c: "d" }] } };
-const several: Steps = async (t, api, crd, kubectl, namespace) => {
-  const word = `other${namespace.replace(/\D/g, "")}`;
-  await beside(word, { group: common, versions: ["v5"] })(t, api, crd, kubectl, namespace);
-};
 
-if (skip !== false) t.test("conformance of published schemas", { skip }, () => undefined);
-else {
-  await conformance({
-    CustomResourcePublishOpenAPI: [
-      { name: "works for CRD with validation schema", steps: defined({ schema: foo }, foo, withSchema) },
-      {
-        name: "works for CRD without validation schema",
-        steps: defined(
-          { schema: anySchema },
-          whole,
-          open(unknownFields, () => /DESCRIPTION:.*<empty>/s),
-        ),
-      },
-      {
-        name: "works for CRD preserving unknown fields at the schema root",
-        steps: defined(
-          { schema: { ...waldo, ...preserving } },
-          whole,
-          open(unknownFields, ({ kind }) => new RegExp(`KIND: +${kind}`)),
-        ),
-      },
-      {
-        name: "works for CRD preserving unknown fields in an embedded object",
-        steps: defined(
-          { schema: object("A waldo that keeps what it does not know", { spec: openSpec }) },
-          object("A waldo that keeps what it does not know", {
-            spec: { description: "What the waldo shall be", type: "object", ...preserving },
-          }),
-          open({ spec: { a: null, b: [{ c: "d" }] } }, () => /DESCRIPTION:.*A waldo that keeps what it does not know/s),
-        ),
-      },
-      {
-        name: "works for multiple CRDs of different groups",
-        steps: defined(
-          { schema: foo, group: groupOf("foo") },
-          foo,
-          beside("waldo", { group: groupOf("waldo"), versions: ["v1beta1"] }),
-        ),
-      },
-      {
-        name: "works for multiple CRDs of same group but different versions",
-        steps: async (t, api, namespace) => {
-          const nothing: Steps = () => Promise.resolve();
-          await defined({ schema: foo, versions: ["v2", "v3"] }, foo, nothing)(t, api, namespace);
-          await defined({ schema: foo, group: common, versions: ["v4"] }, foo, several)(t, api, namespace);
-        },
-      },
-      {
-        name: "works for multiple CRDs of same group and version but different kinds",
-        steps: defined(
-          { schema: foo, group: common, versions: ["v6"] },
-          foo,
-          beside("waldo", { group: common, versions: ["v6"] }),
-        ),
-      },
-      {
-        name: "updates the published spec when one version gets renamed",
-        steps: defined({ schema: foo, versions: ["v2", "v3"] }, foo, renamed),
-      },
-      {
-        name: "removes definition from spec when one version gets changed to not be served",
-        steps: defined({ schema: foo, versions: ["v5", "v6alpha1"] }, foo, unserved),
-      },
-    ],
-  });
-}
+testSchema("a schema", { schema: foo }, foo, withSchema);
+testSchema("no schema", { schema: anySchema }, whole, open(unknownFields, /DESCRIPTION:.*<empty>/s));
+const openRoot = { kind: "Open", schema: { ...waldo, ...preserving } };
+testSchema("unknown fields preserved at the root", openRoot, whole, open(unknownFields, /KIND: +Open/));
+testSchema(
+  "unknown fields preserved in an embedded object",
+  { schema: object("A waldo that keeps what it does not know", { spec: openSpec }) },
+  object("A waldo that keeps what it does not know", {
+    spec: { description: "What the waldo shall be", type: "object", ...preserving },
+  }),
+  open({ spec: { a: null, b: [{ c: "d" }] } }, /DESCRIPTION:.*A waldo that keeps what it does not know/s),
+);
+for (const [name, first, second] of [
+  ["groups", { group: groupOf("foo") }, { group: groupOf("waldo"), versions: ["v1beta1"] }],
+  ["versions of one group", { group: common, versions: ["v4"] }, { group: common, versions: ["v5"] }],
+  ["kinds of one version", { group: common, versions: ["v6"] }, { group: common, versions: ["v6"] }],
+] as const)
+  testSchema(`two ${name}`, { schema: foo, ...first }, foo, beside("waldo", second));
+testSchema("a renamed version", { schema: foo, versions: ["v2", "v3"] }, foo, renamed);
+testSchema("a version that is no longer served", { schema: foo, versions: ["v5", "v6alpha1"] }, foo, unserved);

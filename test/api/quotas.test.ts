@@ -5,8 +5,10 @@ import type { ApiClient } from "./api-client.ts";
 import { nameOf, updateLatest, versionOf } from "./objects.ts";
 import { startComponents } from "./components.ts";
 import { conformance } from "./conformance.ts";
+import { rootOf } from "./discovered.ts";
 import { until } from "../support/until.ts";
 
+const test = await conformance({ start: startComponents });
 type Amounts = Readonly<Record<string, string>>;
 
 const waitMs = 60_000;
@@ -63,7 +65,7 @@ async function expectRejection(t: Test, api: ApiClient, collection: string, obje
   );
 }
 
-async function services(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a quota counts Services and node ports", async (t, api, namespace) => {
   const quota = await makeQuota(t, api, namespace);
   const collection = core(namespace, "services");
   const service = (name: string, type: string): JsonObject => ({
@@ -78,15 +80,16 @@ async function services(t: Test, api: ApiClient, namespace: string): Promise<voi
   await uses(t, api, quota, { resourcequotas: "1", services: "2", "services.nodeports": "1" });
   for (const name of ["test-service", "test-service-np"]) await api.delete(`${collection}/${name}`);
   await uses(t, api, quota, { resourcequotas: "1", services: "0", "services.nodeports": "0" });
-}
+});
 
 /** The objects that every namespace starts with count too, once they exist. */
-const counted =
-  (resource: "configmaps" | "secrets", object: JsonObject, fromStart: number) =>
-  async (t: Test, api: ApiClient, namespace: string): Promise<void> => {
+for (const [resource, object, fromStart] of [
+  ["secrets", { apiVersion: "v1", kind: "Secret", data: { "data-1": "dmFsdWUtMQo=" } }, 0],
+  ["configmaps", { apiVersion: "v1", kind: "ConfigMap", data: { a: "b" } }, 1],
+] as const)
+  test(`a quota counts ${resource}`, async (t, api, namespace) => {
     const collection = core(namespace, resource);
-    const list = async (): Promise<true | undefined> => (await api.list(collection)).length === fromStart || undefined;
-    await until(`the first ${resource}`, waitMs, list);
+    await api.untilCount(collection, fromStart);
     const [before, after] = [String(fromStart), String(fromStart + 1)];
     const quota = await makeQuota(t, api, namespace, { [resource]: after });
     await uses(t, api, quota, { [resource]: before });
@@ -95,7 +98,7 @@ const counted =
     await expectRejection(t, api, collection, { ...object, metadata: { name: "one-too-many" } });
     await api.delete(`${collection}/test`);
     await uses(t, api, quota, { resourcequotas: "1", [resource]: before });
-  };
+  });
 
 /** The pod fits no node, so it stays unchanged. */
 function pod(name: string, requests: Amounts, limits: Amounts = {}, more: JsonObject = {}): JsonObject {
@@ -104,7 +107,7 @@ function pod(name: string, requests: Amounts, limits: Amounts = {}, more: JsonOb
   return { apiVersion: "v1", kind: "Pod", metadata: { name }, spec: { nodeSelector, containers, ...more } };
 }
 
-async function pods(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a quota counts pods and their resources", async (t, api, namespace) => {
   const quota = await makeQuota(t, api, namespace);
   const collection = core(namespace, "pods");
   const dongles = { "example.com/dongle": "2" };
@@ -124,24 +127,27 @@ async function pods(t: Test, api: ApiClient, namespace: string): Promise<void> {
   await api.delete(`${collection}/test-pod`, { gracePeriodSeconds: 0 });
   const none = Object.fromEntries(Object.keys(used).map((name) => [name, "0"]));
   await uses(t, api, quota, { ...none, resourcequotas: "1" });
-}
+});
 
-const owners =
-  (path: (namespace: string) => string, name: string, object: JsonObject) =>
-  async (t: Test, api: ApiClient, namespace: string): Promise<void> => {
+for (const [resource, name, object] of [
+  ["replicationcontrollers", "replicationcontrollers", { apiVersion: "v1", kind: "ReplicationController" }],
+  ["replicasets", "count/replicasets.apps", { apiVersion: "apps/v1", kind: "ReplicaSet" }],
+] as const)
+  test(`a quota counts ${resource}`, async (t, api, namespace) => {
+    const path = `${rootOf(object.apiVersion)}/namespaces/${namespace}/${resource}`;
     const quota = await makeQuota(t, api, namespace);
     await uses(t, api, quota, { [name]: "0" });
     const labels = { name: "test" };
     const template = { metadata: { labels }, spec: { containers: [{ name: "test", image: "pause:1" }] } };
     const selector = object["kind"] === "ReplicaSet" ? { matchLabels: labels } : labels;
     const spec = { replicas: 0, selector, template };
-    await api.create(path(namespace), { ...object, metadata: { name: "test" }, spec });
+    await api.create(path, { ...object, metadata: { name: "test" }, spec });
     await uses(t, api, quota, { [name]: "1" });
     // By default, the deletion of a ReplicationController would wait for its pods to be orphaned.
     const options = object["kind"] === "ReplicaSet" ? {} : { propagationPolicy: "Background" };
-    await api.delete(`${path(namespace)}/test`, options);
+    await api.delete(`${path}/test`, options);
     await uses(t, api, quota, { [name]: "0" });
-  };
+  });
 
 interface Scoped {
   /** Two complementary scopes: each pod matches exactly one. */
@@ -179,7 +185,7 @@ const [requests, limits] = [
   { cpu: "1", memory: "400Mi" },
 ];
 
-const terminating = (t: Test, api: ApiClient, namespace: string): Promise<void> =>
+test("the scope Terminating and its complement", (t, api, namespace) =>
   scoped(t, api, namespace, {
     scopes: ["NotTerminating", "Terminating"],
     hard: { pods: "5", "requests.cpu": "1", "requests.memory": "500Mi", "limits.cpu": "2", "limits.memory": "1Gi" },
@@ -188,17 +194,17 @@ const terminating = (t: Test, api: ApiClient, namespace: string): Promise<void> 
       pod("terminating-pod", requests, limits, { activeDeadlineSeconds: 3600 }),
     ],
     used: { "requests.cpu": "500m", "requests.memory": "200Mi", "limits.cpu": "1", "limits.memory": "400Mi" },
-  });
+  }));
 
-const bestEffort = (t: Test, api: ApiClient, namespace: string): Promise<void> =>
+test("the scope BestEffort and its complement", (t, api, namespace) =>
   scoped(t, api, namespace, {
     scopes: ["BestEffort", "NotBestEffort"],
     hard: { pods: "5" },
     pods: [pod("pfpod", {}), pod("burstable-pod", requests, limits)],
     used: {},
-  });
+  }));
 
-async function status(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("a quota's status is written, watched and corrected", async (t, api, namespace) => {
   const collection = core(namespace, "resourcequotas");
   const path = `${collection}/rq-status`;
   const [first, second, third] = [
@@ -241,39 +247,8 @@ async function status(t: Test, api: ApiClient, namespace: string): Promise<void>
     return JSON.stringify(hardOf(await api.get(path), "status")) === JSON.stringify(second) || undefined;
   });
   t.same(hardOf(await api.get(path), "spec"), second);
-}
+});
 
 function hardOf(object: JsonObject, part: "spec" | "status"): JsonObject | undefined {
   return ((object[part] ?? {}) as JsonObject)["hard"] as JsonObject | undefined;
 }
-
-const life = "should create a ResourceQuota and capture the life of a";
-const [configMap, secret] = [
-  { apiVersion: "v1", kind: "ConfigMap", data: { a: "b" } },
-  { apiVersion: "v1", kind: "Secret", data: { "data-1": "dmFsdWUtMQo=" } },
-];
-const replicaSets = (namespace: string): string => `/apis/apps/v1/namespaces/${namespace}/replicasets`;
-const controllers = (namespace: string): string => core(namespace, "replicationcontrollers");
-
-await conformance(
-  {
-    ResourceQuota: [
-      { name: `${life} service.`, steps: services },
-      { name: `${life} secret.`, steps: counted("secrets", secret, 0) },
-      { name: `${life} configMap.`, steps: counted("configmaps", configMap, 1) },
-      { name: `${life} pod.`, steps: pods },
-      {
-        name: `${life} replication controller.`,
-        steps: owners(controllers, "replicationcontrollers", { apiVersion: "v1", kind: "ReplicationController" }),
-      },
-      {
-        name: `${life} replica set.`,
-        steps: owners(replicaSets, "count/replicasets.apps", { apiVersion: "apps/v1", kind: "ReplicaSet" }),
-      },
-      { name: "should verify ResourceQuota with terminating scopes.", steps: terminating },
-      { name: "should verify ResourceQuota with best effort scope.", steps: bestEffort },
-      { name: "should apply changes to a resourcequota status", steps: status },
-    ],
-  },
-  { start: startComponents },
-);

@@ -1,10 +1,10 @@
 // Reviews of a service account's token and of its access.
-import type { Test } from "tap";
 import { type JsonObject, objectAt, textAt } from "@triarch/apimachinery";
-import type { ApiClient } from "./api-client.ts";
 import { conformance } from "./conformance.ts";
 
-async function tokenReview(t: Test, api: ApiClient, namespace: string): Promise<void> {
+const test = await conformance();
+
+test("a requested token passes a TokenReview", async (t, api, namespace) => {
   const accounts = `/api/v1/namespaces/${namespace}/serviceaccounts`;
   await api.create(accounts, { apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "e2e" } });
   // An empty request, as Go clients serialize it.
@@ -16,10 +16,10 @@ async function tokenReview(t: Test, api: ApiClient, namespace: string): Promise<
   const { status } = await api.create("/apis/authentication.k8s.io/v1/tokenreviews", review);
   t.hasStrict(status, { authenticated: true, user: { username: `system:serviceaccount:${namespace}:e2e` } });
   t.notOk((status as JsonObject)["error"]);
-}
+});
 
 /** Checks that access reviews agree with the results of the service account's own requests. */
-async function subjectReview(t: Test, api: ApiClient, namespace: string): Promise<void> {
+test("access reviews agree with authorization", async (t, api, namespace) => {
   const account = await api.create(`/api/v1/namespaces/${namespace}/serviceaccounts`, {
     apiVersion: "v1",
     kind: "ServiceAccount",
@@ -49,14 +49,4 @@ async function subjectReview(t: Test, api: ApiClient, namespace: string): Promis
     spec: { resourceAttributes, user: "e2e", groups, uid },
   });
   t.hasStrict(local, { status: { allowed: false } }, "both say the same");
-}
-
-await conformance({
-  ServiceAccounts: [
-    {
-      name: "should create a serviceAccountToken and ensure a successful TokenReview",
-      steps: tokenReview,
-    },
-  ],
-  SubjectReview: [{ name: "should support SubjectReview API operations", steps: subjectReview }],
 });

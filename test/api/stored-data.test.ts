@@ -1,10 +1,9 @@
 // The keys of ConfigMaps and Secrets, and what is immutable in them and in a PriorityClass.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Test } from "tap";
-import type { ApiClient } from "./api-client.ts";
 import { changeByPatch } from "./objects.ts";
-import { conformance, type TestCase } from "./conformance.ts";
+import { conformance } from "./conformance.ts";
 
+const test = await conformance();
 const inNamespace = (namespace: string, resource: string): string => `/api/v1/namespaces/${namespace}/${resource}`;
 const named = (apiVersion: string, kind: string, name: string, more: JsonObject = {}): JsonObject => ({
   apiVersion,
@@ -13,18 +12,17 @@ const named = (apiVersion: string, kind: string, name: string, more: JsonObject 
   ...more,
 });
 
-/** Runs for both kinds. `field` names the map that must not have an empty key. */
-const emptyKey =
-  (resource: string, kind: string, value: string): TestCase["steps"] =>
-  async (t, api, namespace) => {
+for (const [resource, kind, value, other] of [
+  ["configmaps", "ConfigMap", "a", "b"],
+  ["secrets", "Secret", "YQ==", "Yg=="],
+] as const) {
+  test(`a ${kind} has no empty key`, async (t, api, namespace) => {
     const object = named("v1", kind, "empty-key", { data: { "": value } });
     const { code, body } = await api.call("POST", inNamespace(namespace, resource), object);
     t.match([code, body["reason"], body["message"]], [422, "Invalid", /data\[\]: Invalid value: ""/]);
-  };
+  });
 
-const immutable =
-  (resource: string, kind: string, value: string, other: string): TestCase["steps"] =>
-  async (t, api, namespace) => {
+  test(`a ${kind} can be made immutable`, async (t, api, namespace) => {
     const path = `${inNamespace(namespace, resource)}/immutable`;
     await api.create(inNamespace(namespace, resource), named("v1", kind, "immutable", { data: { k: value } }));
     t.hasStrict(
@@ -54,25 +52,14 @@ const immutable =
     t.hasStrict(await api.update(path, { ...current, metadata }), { metadata: { labels: { l: "v" } } }, "labels may");
     await api.delete(path);
     t.equal((await api.call("GET", path)).code, 404, "and it may be deleted");
-  };
+  });
+}
 
-async function priorityValue(t: Test, api: ApiClient): Promise<void> {
+test("a PriorityClass keeps its value", async (t, api) => {
   const path = "/apis/scheduling.k8s.io/v1/priorityclasses";
   const created = await api.create(path, named("scheduling.k8s.io/v1", "PriorityClass", "a", { value: 1 }));
   const rejection = /: 422 (?=.*"reason":"Invalid").*value: (Forbidden|Invalid value).*may not be changed in an update/;
   await t.rejects(api.patch(`${path}/a`, { value: 42 }, "strategic"), rejection);
   await t.rejects(api.update(`${path}/a`, { ...created, value: 42 }), rejection);
   t.strictSame(await api.get(`${path}/a`), created);
-}
-
-await conformance({
-  ConfigMap: [
-    { name: "should fail to create ConfigMap with empty key", steps: emptyKey("configmaps", "ConfigMap", "v") },
-    { name: "should be immutable if `immutable` field is set", steps: immutable("configmaps", "ConfigMap", "a", "b") },
-  ],
-  Secrets: [
-    { name: "should fail to create secret due to empty secret key", steps: emptyKey("secrets", "Secret", "dg==") },
-    { name: "should be immutable if `immutable` field is set", steps: immutable("secrets", "Secret", "YQ==", "Yg==") },
-  ],
-  PriorityClass: [{ name: "should keep its value", steps: priorityValue }],
 });
