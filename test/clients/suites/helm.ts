@@ -1,12 +1,14 @@
 // The lifecycle of a release with an unmodified helm. The chart in ../chart has hooks and a test, and a stand-in does
-// the controllers' work.
+// the kubelets' work.
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { findHelm, findKubectl, type HelmVersion } from "../../../tools/test/client-programs.ts";
 import { clientProgram, startApiProcess, type ClientProgram } from "../../support/api-process.ts";
 import { top } from "../../support/cluster.ts";
 import { needs, needsHelm, needsKubectl } from "../../support/requirements.ts";
-import { standInControllers } from "../../support/stand-in-controllers.ts";
+import { ApiClient } from "../../api/api-client.ts";
+import { startComponents } from "../../api/components.ts";
+import { standInKubelet } from "./stand-in-kubelet.ts";
 
 const chart = join(import.meta.dirname, "..", "chart");
 const waiting = ["--wait", "--timeout", "40s"];
@@ -25,9 +27,12 @@ export async function helmWorks(version: HelmVersion): Promise<void> {
     return;
   }
   const server = await startApiProcess();
-  const standIn = await standInControllers(server.kubeconfig);
+  const api = await ApiClient.connect(server);
+  const failures: unknown[] = [];
+  const stopKubelet = await standInKubelet(server.kubeconfig, (error) => failures.push(error));
+  const stopControllers = await startComponents(api, ["controller-manager"]);
   t.teardown(async () => {
-    await standIn.close();
+    await Promise.all([stopControllers(), stopKubelet(), api.close()]);
     await server.close();
   });
   const helm = clientProgram(findHelm(top, version) ?? "", server);
@@ -36,10 +41,7 @@ export async function helmWorks(version: HelmVersion): Promise<void> {
   t.test(`helm ${version}: upgrade, rollback, history`, (t) => upgrades(t, helm, kubectl));
   t.test(`helm ${version}: a rejected change leaves the previous release in place`, (t) => rejects(t, helm, kubectl));
   t.test(`helm ${version}: uninstall`, (t) => uninstalls(t, helm, kubectl));
-  t.test(`helm ${version}: the stand-in for controllers could do its part`, (t) => {
-    t.same(standIn.failures(), []);
-    t.end();
-  });
+  t.test(`helm ${version}: the stand-in for kubelets could do its part`, async (t) => t.same(failures, []));
 }
 
 async function releases(helm: ClientProgram): Promise<readonly Release[]> {
