@@ -24,7 +24,7 @@ spec:
       - {name: side, image: "side:1"}
 `;
 
-export async function kubectlApplies(t: Test, { step, must, file }: Kubectl): Promise<void> {
+export async function kubectlApplies(t: Test, { step, field, must, file }: Kubectl): Promise<void> {
   const name = await file("app.yaml", manifest("web:1", '{a: "1", b: "2"}'));
   await step(`apply -f ${name}`, { stdout: "configmap/conf created\ndeployment.apps/web created\n" });
   await step(`apply -f ${name}`, { stdout: "configmap/conf unchanged\ndeployment.apps/web unchanged\n" });
@@ -35,15 +35,11 @@ export async function kubectlApplies(t: Test, { step, must, file }: Kubectl): Pr
   t.match(difference, /\n-  b: "2"\n/);
   t.match(difference, /\n-.*image: web:1\n\+.*image: web:2\n/);
   await step(`apply -f ${name} --dry-run=server`, { stdout: "configmap/conf configured (server dry run)" });
-  t.equal(
-    await must(["get", "configmap", "conf", "-o", "jsonpath={.data}"]),
-    '{"a":"1","b":"2"}',
-    "nothing is written",
-  );
+  t.equal(await field("configmap conf", "{.data}"), '{"a":"1","b":"2"}', "nothing is written");
   await must(["scale", "deployment", "web", "--replicas=4"]);
   await step(`apply -f ${name}`, { stdout: "configmap/conf configured\ndeployment.apps/web configured\n" });
-  t.equal(await must(["get", "configmap", "conf", "-o", "jsonpath={.data}"]), '{"a":"1"}', "what is taken out goes");
-  t.equal(await must(["get", "deployment", "web", "-o", "jsonpath={.spec.replicas} {..image}"]), "1 web:2 side:1");
+  t.equal(await field("configmap conf", "{.data}"), '{"a":"1"}', "what is taken out goes");
+  t.equal(await field("deployment web", "{.spec.replicas} {..image}"), "1 web:2 side:1");
   await step("apply view-last-applied configmap/conf", { stdout: /data:\n {2}a: "1"\n/ });
   await step(`apply set-last-applied -f ${name}`, { stdout: /configmap\/conf (configured|annotation)/ });
 
@@ -53,7 +49,7 @@ export async function kubectlApplies(t: Test, { step, must, file }: Kubectl): Pr
   await step(`apply -f ${name} ${pruning}`, { stdout: "configmap/other pruned", stderr: /^$|alpha|Deprecated/ });
 }
 
-export async function kubectlAppliesOnTheServer(t: Test, { step, must, file }: Kubectl): Promise<void> {
+export async function kubectlAppliesOnTheServer(t: Test, { step, fails, field, must, file }: Kubectl): Promise<void> {
   const name = await file(
     "ssa.yaml",
     manifest("web:1", '{a: "1", b: "2"}').replaceAll(/name: (conf|web),/g, "name: s$1,"),
@@ -64,13 +60,13 @@ export async function kubectlAppliesOnTheServer(t: Test, { step, must, file }: K
   await step(`apply --server-side -f ${name}`, { stdout: "deployment.apps/sweb serverside-applied" });
   t.equal(await must(version), before, "the same again changes nothing");
   const input = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: sconf}\ndata: {a: "2"}\n';
-  await step("apply --server-side --field-manager=other -f -", {
-    input,
-    exitCode: 1,
-    stderr: /Apply failed with 1 conflict: conflict with "kubectl": \.data\.a/,
-  });
+  await fails(
+    "apply --server-side --field-manager=other -f -",
+    /Apply failed with 1 conflict: conflict with "kubectl": \.data\.a/,
+    { input },
+  );
   await step("apply --server-side --field-manager=other --force-conflicts -f -", { input });
-  t.equal(await must(["get", "configmap", "sconf", "-o", "jsonpath={.data}"]), '{"a":"2","b":"2"}');
+  t.equal(await field("configmap sconf", "{.data}"), '{"a":"2","b":"2"}');
   await step(`diff --server-side --force-conflicts -f ${name}`, { exitCode: 1, stdout: /-  a: "2"\n\+  a: "1"/ });
 
   // It takes over the fields of a client-side apply without a conflict.
@@ -82,25 +78,23 @@ export async function kubectlAppliesOnTheServer(t: Test, { step, must, file }: K
   t.notMatch(managers, "client-side-apply");
 }
 
-export async function kubectlEdits(t: Test, { step, must }: Kubectl): Promise<void> {
+export async function kubectlEdits(t: Test, { step, fails, field, must }: Kubectl): Promise<void> {
   await must(["create", "deployment", "edited", "--image=old:1"]);
   const editor = (script: string) => ({ env: { EDITOR: `sed -i ${script}` } });
   await step("edit deployment edited", { ...editor("s/old:1/new:1/"), stdout: "deployment.apps/edited edited" });
-  t.equal(await must(["get", "deployment", "edited", "-o", "jsonpath={..image}"]), "new:1");
+  t.equal(await field("deployment edited", "{..image}"), "new:1");
   await step("edit deployment edited", { env: { EDITOR: "true" }, stderr: "Edit cancelled, no changes made." });
-  await step("edit deployment edited", {
+  await fails("edit deployment edited", 'deployments.apps "edited" is invalid', {
     ...editor("s/replicas:.1/replicas:\\ -1/"),
-    exitCode: 1,
-    stderr: 'deployments.apps "edited" is invalid',
   });
   await step("edit deployment edited --subresource=status", {
     ...editor("s/^status:.{}/status:\\ {replicas:\\ 3}/"),
     stdout: "deployment.apps/edited edited",
   });
-  t.equal(await must(["get", "deployment", "edited", "-o", "jsonpath={.status.replicas}"]), "3");
+  t.equal(await field("deployment edited", "{.status.replicas}"), "3");
 }
 
-export async function kubectlPatches(t: Test, { step, must }: Kubectl): Promise<void> {
+export async function kubectlPatches(t: Test, { step, fails, field, must }: Kubectl): Promise<void> {
   await must(["create", "deployment", "patched", "--image=main:1"]);
   const patch = (body: unknown, more: string): readonly string[] => [
     ...["patch", "deployment", "patched", "-p", JSON.stringify(body)],
@@ -118,37 +112,35 @@ export async function kubectlPatches(t: Test, { step, must }: Kubectl): Promise<
     { op: "replace", path: "/spec/replicas", value: 5 },
   ];
   await step(patch(operations, "--type=json"), patched);
-  await step(patch(operations, "--type=json"), { exitCode: 1, stderr: "the server rejected our request" });
+  await fails(patch(operations, "--type=json"), "the server rejected our request");
   await step(patch({ spec: { replicas: 5 } }, "--type=merge"), { stdout: "patched (no change)" });
   await step(patch({ status: { replicas: 5, readyReplicas: 2 } }, "--type=merge --subresource=status"), patched);
   await step("get deployment patched", { stdout: /patched +2\/5 / });
   await step(patch({ spec: { replicas: 2 } }, "--type=merge --subresource=scale"), {
     stdout: /(scale.autoscaling|deployment.apps)\/patched patched/,
   });
-  t.equal(await must(["get", "deployment", "patched", "-o", "jsonpath={.spec.replicas}"]), "2");
-  await step(patch({ spec: { selector: { matchLabels: { app: "x" } } } }, "--type=merge"), {
-    exitCode: 1,
-    stderr: /is invalid.*spec\.selector|field is immutable/,
-  });
-  await step(["patch", "pod", "nobody", "-p", "{}"], { exitCode: 1, stderr: 'pods "nobody" not found' });
+  t.equal(await field("deployment patched", "{.spec.replicas}"), "2");
+  await fails(
+    patch({ spec: { selector: { matchLabels: { app: "x" } } } }, "--type=merge"),
+    /is invalid.*spec\.selector|field is immutable/,
+  );
+  await fails(["patch", "pod", "nobody", "-p", "{}"], 'pods "nobody" not found');
 }
 
-export async function kubectlReplaces(t: Test, { step, must, file }: Kubectl): Promise<void> {
+export async function kubectlReplaces(t: Test, { step, fails, must, file }: Kubectl): Promise<void> {
   await must(["create", "configmap", "replaced", "--from-literal=a=1"]);
   const saved = await file("saved.yaml", await must(["get", "configmap", "replaced", "-o", "yaml"]));
   await step(`replace -f ${saved}`, { stdout: "configmap/replaced replaced" });
   await must(["annotate", "configmap", "replaced", "x=y"]);
-  await step(`replace -f ${saved}`, { exitCode: 1, stderr: /the object has been modified/ });
+  await fails(`replace -f ${saved}`, /the object has been modified/);
   const uid = ["get", "configmap", "replaced", "-o", "jsonpath={.metadata.uid}"];
   const before = await must(uid);
   await step(`replace --force -f ${saved}`, {
     stdout: /configmap "replaced" deleted.*\nconfigmap\/replaced replaced\n/,
   });
   t.not(await must(uid), before, "it is another object");
-  await step("replace -f -", {
+  await fails("replace -f -", 'configmaps "absent" not found', {
     input: "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: absent}\n",
-    exitCode: 1,
-    stderr: 'configmaps "absent" not found',
   });
 }
 

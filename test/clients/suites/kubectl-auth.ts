@@ -2,7 +2,7 @@
 import type { Kubectl } from "./kubectl-steps.ts";
 import type { Test } from "tap";
 
-export async function kubectlChecksAccess(t: Test, { step, must }: Kubectl): Promise<void> {
+export async function kubectlChecksAccess(t: Test, { step, fails, field, must }: Kubectl): Promise<void> {
   await step("auth whoami", { stdout: /Username +admin\n[^]*system:masters/ });
   t.match(JSON.parse(await must(["auth", "whoami", "-o", "json"])), { status: { userInfo: { username: "admin" } } });
   await step("auth can-i create deployments.apps", { stdout: /^yes\n$/ });
@@ -19,17 +19,17 @@ export async function kubectlChecksAccess(t: Test, { step, must }: Kubectl): Pro
   const reconciled = { stdout: "role.rbac.authorization.k8s.io/rec reconciled" };
   await step("auth reconcile -f -", { input: role("get"), ...reconciled, stderr: "reconciliation required create" });
   await step("auth reconcile -f -", { input: role("list"), ...reconciled, stderr: /missing rules added:[^]*\[list\]/ });
-  t.equal(await must(["get", "role", "rec", "-o", "jsonpath={.rules[*].verbs}"]), '["get"] ["list"]');
+  t.equal(await field("role rec", "{.rules[*].verbs}"), '["get"] ["list"]');
 
   await must(["create", "serviceaccount", "robot"]);
   const token = await step("create token robot --duration=1h", { stdout: /^[\w-]+\.[\w-]+\.[\w-]+\n?$/ });
   t.match(JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()), {
     sub: "system:serviceaccount:default:robot",
   });
-  await step("create token nobody", { exitCode: 1, stderr: 'serviceaccounts "nobody" not found' });
+  await fails("create token nobody", 'serviceaccounts "nobody" not found');
 }
 
-export async function kubectlConfigures(_t: Test, { step, folder }: Kubectl): Promise<void> {
+export async function kubectlConfigures(_t: Test, { step, fails, folder }: Kubectl): Promise<void> {
   const env = { KUBECONFIG: `${folder}/kubeconfig:${folder}/more` };
   await step("config current-context", { env, stdout: /^test\n$/ });
   await step("config set-context other --cluster=test --user=admin --namespace=kube-system", {
@@ -39,5 +39,5 @@ export async function kubectlConfigures(_t: Test, { step, folder }: Kubectl): Pr
   await step("config get-contexts -o name", { env, stdout: /^other\ntest\n$/ });
   await step("config view --minify -o jsonpath={.clusters[0].cluster.server}", { env, stdout: /^https:\/\/127/ });
   await step("get secrets --context=other", { env, stdout: /^$/, stderr: "No resources found in kube-system" });
-  await step("get pods --token=wrong", { exitCode: 1, stderr: /Unauthorized|must be logged in/ });
+  await fails("get pods --token=wrong", /Unauthorized|must be logged in/);
 }

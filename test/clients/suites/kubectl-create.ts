@@ -33,40 +33,37 @@ const generators: readonly (readonly [args: string, printed: string])[] = [
   ["priorityclass soon --value=10", "priorityclass.scheduling.k8s.io/soon created"],
 ];
 
-export async function kubectlCreates(t: Test, { step, must, file }: Kubectl): Promise<void> {
+export async function kubectlCreates(t: Test, { step, fails, field, must, file }: Kubectl): Promise<void> {
   for (const [args, printed] of generators) await step(`create ${args}`, { stdout: printed });
-  await step("create configmap conf", { exitCode: 1, stderr: 'configmaps "conf" already exists' });
+  await fails("create configmap conf", 'configmaps "conf" already exists');
   const conf = JSON.parse(await must(["get", "configmap", "conf", "-o", "json"])) as { readonly data: object };
   t.same(conf.data, { a: "1", b: "2" });
-  t.equal(await must(["get", "secret", "word", "-o", "jsonpath={.data.p}"]), Buffer.from("q").toString("base64"));
+  t.equal(await field("secret word", "{.data.p}"), Buffer.from("q").toString("base64"));
 
   const managers = ["get", "deployment", "web", "--show-managed-fields", "-o", "jsonpath={..manager}"];
   t.equal(await must(managers), "kubectl-create", "the program is written down as owner");
   await step("create configmap dry --from-literal=a=1 --dry-run=server -o yaml", { stdout: /\n {2}uid: / });
-  await step("get configmap dry", { exitCode: 1, stderr: 'configmaps "dry" not found' });
+  await fails("get configmap dry", 'configmaps "dry" not found');
 
   await step("run lone --image=lone:1 --restart=Never --labels=app=lone --port=8080 --env=A=1 -- sleep 9", {
     stdout: "pod/lone created",
   });
-  t.equal(await must(["get", "pod", "lone", "-o", "jsonpath={.spec.containers[0].args}"]), '["sleep","9"]');
+  t.equal(await field("pod lone", "{.spec.containers[0].args}"), '["sleep","9"]');
   await step('patch pod lone --dry-run=server -p {"spec":{"containers":[{"name":"lone","image":"lone:2"}]}}');
-  t.equal(await must(["get", "pod", "lone", "-o", "jsonpath={.spec.restartPolicy} {..image}"]), "Never lone:1");
+  t.equal(await field("pod lone", "{.spec.restartPolicy} {..image}"), "Never lone:1");
   await step("expose pod lone --name=lone-service --port=80 --target-port=8080", {
     stdout: "service/lone-service exposed",
   });
   await step("expose deployment web", { stdout: "service/web exposed" });
-  t.equal(
-    await must(["get", "service", "web", "-o", "jsonpath={.spec.ports[0].port}{.spec.selector}"]),
-    '80{"app":"web"}',
-  );
+  t.equal(await field("service web", "{.spec.ports[0].port}{.spec.selector}"), '80{"app":"web"}');
   await step("autoscale deployment web --min=1 --max=3 --cpu-percent=50", {
     stdout: "horizontalpodautoscaler.autoscaling/web autoscaled",
     stderr: /^$|deprecated/,
   });
-  await fromFiles({ step, file });
+  await fromFiles({ step, fails, file });
 }
 
-async function fromFiles({ step, file }: Pick<Kubectl, "step" | "file">): Promise<void> {
+async function fromFiles({ step, fails, file }: Pick<Kubectl, "step" | "fails" | "file">): Promise<void> {
   const map = (name: string, more = ""): string => `apiVersion: v1\nkind: ConfigMap\nmetadata: {${name}}\n${more}`;
   const two = await file("two.yaml", `${map("name: one")}---\n${map("name: two")}`);
   await step(`create -f ${two}`, { stdout: "configmap/one created\nconfigmap/two created\n" });
@@ -74,16 +71,10 @@ async function fromFiles({ step, file }: Pick<Kubectl, "step" | "file">): Promis
   const unknown = map("name: strict", "dat: {a: b}\n");
   await step("create -f -", { input: unknown, exitCode: 1, stderr: 'strict decoding error: unknown field "dat"' });
   await step("create --validate=warn -f -", { input: unknown, stderr: 'Warning: unknown field "dat"' });
-  await step("create -f -", {
+  await fails("create -f -", /ConfigMap "Bad_Name" is invalid: metadata\.name: Invalid value/, {
     input: map("name: Bad_Name"),
-    exitCode: 1,
-    stderr: /ConfigMap "Bad_Name" is invalid: metadata\.name: Invalid value/,
   });
-  await step("create -f -", {
-    input: map("name: a, namespace: nowhere"),
-    exitCode: 1,
-    stderr: 'namespaces "nowhere" not found',
-  });
+  await fails("create -f -", 'namespaces "nowhere" not found', { input: map("name: a, namespace: nowhere") });
   await step("create --raw /api/v1/namespaces/default/configmaps -f -", {
     input: '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"raw"}}',
     stdout: /"kind":"ConfigMap"/,

@@ -35,7 +35,7 @@ spec:
 const boat = (spec: string): string =>
   `apiVersion: harbour.example.com/v1\nkind: Boat\nmetadata: {name: ada}\nspec: ${spec}\n`;
 
-export async function kubectlKnowsCustomResources(t: Test, { step, must, file }: Kubectl): Promise<void> {
+export async function kubectlKnowsCustomResources(t: Test, { step, fails, field, must, file }: Kubectl): Promise<void> {
   const definitionFile = await file("definition.yaml", definition);
   await step(`apply -f ${definitionFile}`, { stdout: "boats.harbour.example.com created" });
   await must(["wait", "--for=condition=Established", "crd/boats.harbour.example.com", "--timeout=30s"]);
@@ -51,15 +51,12 @@ export async function kubectlKnowsCustomResources(t: Test, { step, must, file }:
   await file("boat.yaml", boat("{crew: 3}"));
   await step(`diff -f ${name}`, { exitCode: 1, stdout: /-  crew: 2\n\+  crew: 3\n/ });
   await step(`apply -f ${name}`, { stdout: "boat.harbour.example.com/ada configured" });
-  t.equal(await must(["get", "boat", "ada", "-o", "jsonpath={.spec}"]), '{"crew":3,"length":9}');
+  t.equal(await field("boat ada", "{.spec}"), '{"crew":3,"length":9}');
   await step("scale boat ada --replicas=5", { stdout: "boat.harbour.example.com/ada scaled" });
-  await step("scale boat ada --replicas=50", { exitCode: 1, stderr: "no room for the crew" });
-  await step('patch boat ada --type=merge -p {"spec":{"length":0}}', {
-    exitCode: 1,
-    stderr: /greater than or equal to 1/,
-  });
+  await fails("scale boat ada --replicas=50", "no room for the crew");
+  await fails('patch boat ada --type=merge -p {"spec":{"length":0}}', /greater than or equal to 1/);
   await step("apply -f -", { input: boat("{sails: 3}"), exitCode: 1, stderr: 'unknown field "spec.sails"' });
 
   await step(`delete -f ${definitionFile}`, { stdout: '"boats.harbour.example.com" deleted' });
-  await step("get boats", { exitCode: 1, stderr: /doesn't have a resource type|could not find/ });
+  await fails("get boats", /doesn't have a resource type|could not find/);
 }

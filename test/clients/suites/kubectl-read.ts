@@ -13,7 +13,7 @@ const headings: Readonly<Record<string, string>> = {
 };
 
 export async function kubectlReads(t: Test, kubectl: Kubectl): Promise<void> {
-  const { step, must } = kubectl;
+  const { step, fails, must } = kubectl;
   await must(["create", "-f", await kubectl.file("objects.yaml", objects)]);
   for (const [what, heading] of Object.entries(headings)) {
     const [first = ""] = (await step(`get ${what}`)).split("\n");
@@ -37,18 +37,18 @@ export async function kubectlReads(t: Test, kubectl: Kubectl): Promise<void> {
   await step("get pods --chunk-size=1 -o name", { stdout: /^pod\/a\npod\/b\n$/ });
   await step("get pods --server-print=false", { stdout: /^NAME +AGE\na / });
   await step("get --raw /readyz", { stdout: /^ok$/ });
-  await step("get pod nobody", { exitCode: 1, stderr: 'pods "nobody" not found' });
+  await fails("get pod nobody", 'pods "nobody" not found');
   await step("get pod nobody --ignore-not-found", { stdout: /^$/ });
-  await step("get nothings", { exitCode: 1, stderr: `the server doesn't have a resource type "nothings"` });
-  await step("get pods --field-selector=spec.colour=red", { exitCode: 1, stderr: /field label not supported/ });
-  await step(["get", "pods", "-l", "=="], { exitCode: 1, stderr: /unable to parse requirement|found '=='/ });
+  await fails("get nothings", `the server doesn't have a resource type "nothings"`);
+  await fails("get pods --field-selector=spec.colour=red", /field label not supported/);
+  await fails(["get", "pods", "-l", "=="], /unable to parse requirement|found '=='/);
   await watches(t, kubectl);
   await describes(kubectl);
   await waits(kubectl);
   await offers(t, kubectl);
 }
 
-async function watches(t: Test, { background, must }: Kubectl): Promise<void> {
+async function watches(t: Test, { must, background }: Kubectl): Promise<void> {
   const selected = background(["get", "configmaps", "-w", "-l", "seen=yes"]);
   const all = background(["get", "configmaps", "-w", "--output-watch-events"]);
   try {
@@ -87,14 +87,14 @@ async function describes({ step }: Kubectl): Promise<void> {
   await step("get events", { stdout: /LAST SEEN +TYPE +REASON +OBJECT +MESSAGE\n.*Odd +pod\/a +something is odd/ });
 }
 
-async function waits({ step }: Kubectl): Promise<void> {
+async function waits({ step, fails }: Kubectl): Promise<void> {
   await step("wait --for=jsonpath={.status.phase}=Pending pod/a --timeout=10s", { stdout: "pod/a condition met" });
-  await step("wait --for=condition=Ready pod/a --timeout=1s", { exitCode: 1, stderr: "timed out waiting" });
+  await fails("wait --for=condition=Ready pod/a --timeout=1s", "timed out waiting");
   await step("wait --for=create pod/a --timeout=10s", { stdout: "pod/a condition met" });
   await step("wait --for=delete pod/nobody --timeout=1s");
 }
 
-async function offers(t: Test, { step, must }: Kubectl): Promise<void> {
+async function offers(t: Test, { step, fails, must }: Kubectl): Promise<void> {
   await step("version", { stdout: /Server Version: v1\.36\.\d+/, stderr: /^$|version difference/ });
   await step("cluster-info", { stdout: /control plane is running at https:\/\/127\.0\.0\.1/ });
   await step("api-versions", { stdout: /(^|\n)apps\/v1\n[^]*\nv1\n$/ });
@@ -108,8 +108,8 @@ async function offers(t: Test, { step, must }: Kubectl): Promise<void> {
   });
   await step("explain pod.spec.containers --recursive", { stdout: /livenessProbe\t<Probe>\n {4}exec\t<ExecAction>/ });
   await step("explain deployments.spec.strategy.type", { stdout: /FIELD: type <string>[^]*RollingUpdate/ });
-  await step("explain pods.spec.colour", { exitCode: 1, stderr: 'field "colour" does not exist' });
-  await step("top nodes", { exitCode: 1, stderr: "Metrics API not available" });
+  await fails("explain pods.spec.colour", 'field "colour" does not exist');
+  await fails("top nodes", "Metrics API not available");
 }
 
 const objects = `

@@ -20,6 +20,10 @@ export interface Kubectl extends ClientProgram {
   readonly folder: string;
   /** @param line the arguments, as an array if one contains a space. @returns standard output */
   readonly step: (line: string | readonly string[], wanted?: Wanted) => Promise<string>;
+  /** A step that exits with code 1. */
+  readonly fails: (line: string | readonly string[], stderr: string | RegExp, wanted?: Wanted) => Promise<string>;
+  /** @param object a kind and a name */
+  readonly field: (object: string, jsonPath: string) => Promise<string>;
   /** @returns the file's path */
   readonly file: (name: string, text: string) => Promise<string>;
 }
@@ -43,7 +47,14 @@ export function onKubectl(
     };
     for (const [name, suite] of Object.entries(suites)) {
       await t.test(name, (t) =>
-        suite(t, { ...client, folder: server.folder, file, step: (line, wanted) => step(t, client, line, wanted) }),
+        suite(t, {
+          ...client,
+          folder: server.folder,
+          file,
+          step: (line, wanted) => step(t, client, line, wanted),
+          fails: (line, stderr, wanted) => step(t, client, line, { ...wanted, exitCode: 1, stderr }),
+          field: (object, jsonPath) => client.must(["get", ...object.split(" "), "-o", `jsonpath=${jsonPath}`]),
+        }),
       );
     }
   });
@@ -56,11 +67,8 @@ async function step(
   wanted: Wanted = {},
 ): Promise<string> {
   const args = typeof line === "string" ? line.split(" ") : line;
-  const { input, env, exitCode = 0, stdout, stderr } = wanted;
-  const result = await client.run(args, {
-    ...(input === undefined ? {} : { input }),
-    ...(env === undefined ? {} : { env }),
-  });
+  const { exitCode = 0, stdout, stderr, ...options } = wanted;
+  const result = await client.run(args, options);
   const pattern = { exitCode, ...(stdout === undefined ? {} : { stdout }), stderr: stderr ?? /^$/ };
   t.match(result, pattern, `kubectl ${args.join(" ")}`.slice(0, 120));
   return result.stdout;
