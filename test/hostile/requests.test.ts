@@ -1,12 +1,9 @@
 // Malicious request lines, headers, queries and connections: path traversal, endless headers, invalid selectors and
 // tokens, and bodies that never arrive. Each must get a 4xx, and the server must keep running.
 import { connect, type Socket } from "node:net";
-import t from "tap";
-import { authorization, maps, expectRejection, startTarget, stillServes } from "./target.ts";
+import { authorization, maps, startTarget } from "./target.ts";
 
-t.setTimeout(120_000);
 const target = await startTarget();
-t.teardown(() => target.close());
 
 /** The response status for this request line. */
 async function statusOf(requestLine: string, ...headers: readonly string[]): Promise<number> {
@@ -15,7 +12,7 @@ async function statusOf(requestLine: string, ...headers: readonly string[]): Pro
   return Number(/^HTTP\/1\.1 (\d{3})/.exec(raw)?.[1] ?? 0);
 }
 
-t.test("paths", async (t) => {
+target.test("paths", async ({ t }) => {
   const cases: readonly (readonly [path: string, ...codes: number[]])[] = [
     ["/api/v1/namespaces/default/configmaps/..%2f..%2fsecrets", 404],
     ["/api/v1/namespaces/default/configmaps/../../../../etc/passwd", 404, 400, 403],
@@ -41,16 +38,15 @@ t.test("paths", async (t) => {
     const code = await statusOf(`GET ${path} HTTP/1.1`);
     t.ok(codes.includes(code), `${path.slice(0, 80)}: ${code}`);
   }
-  t.ok([400, 404, 200].includes(await statusOf("GET http://elsewhere/api HTTP/1.1")), "absolute form");
+  t.ok([400, 404, 200].includes(await statusOf(`GET http://127.0.0.1:${target.port}/api HTTP/1.1`)), "absolute form");
   t.equal(await statusOf(`GET /api/${"a".repeat(200_000)} HTTP/1.1`), 431, "a line past the head's bound");
   t.equal(await statusOf("GET /api v1 HTTP/1.1"), 400, "a space in the path");
   t.ok([400, 404, 405, 501].includes(await statusOf("TRACE /api HTTP/1.1")), "an odd method");
-  t.equal(await statusOf("CONNECT example.com:443 HTTP/1.1"), 0, "CONNECT: the connection is closed");
+  t.equal(await statusOf(`CONNECT 127.0.0.1:${target.port} HTTP/1.1`), 0, "CONNECT: the connection is closed");
   t.equal(await statusOf("BREW /api HTTP/1.1"), 400, "no method");
-  await stillServes(t, target, "odd paths");
 });
 
-t.test("headers", async (t) => {
+target.test("headers", async ({ t }) => {
   const flood = Array.from({ length: 5_000 }, (_, i) => `X-Flood-${i}: ${"x".repeat(100)}`);
   t.equal(await statusOf("GET /api HTTP/1.1", ...flood), 431, "a flood of headers");
   t.equal(await statusOf("GET /api HTTP/1.1", `X-Long: ${"x".repeat(1_000_000)}`), 431, "one without end");
@@ -73,19 +69,17 @@ t.test("headers", async (t) => {
     );
     t.match(raw, /^HTTP\/1\.1 (401|403)/, `Authorization ${token.slice(0, 20)}`);
   }
-  await stillServes(t, target, "odd headers");
 });
 
-t.test("bytes that are no HTTP", async (t) => {
+target.test("bytes that are no HTTP", async ({ t }) => {
   const http2 = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
   const all = ["\0\0\0\0\r\n\r\n", "\u0016\u0003\u0001\u0002\0\u0001\0", http2, "GET /\r\n\r\n", "x y z\r\n\r\n"];
   for (const bytes of all) t.match(await target.sendRaw(bytes), /^(HTTP\/1\.1 4\d\d |$)/, JSON.stringify(bytes));
-  await stillServes(t, target, "bytes that are no HTTP");
 });
 
-t.test("queries", async (t) => {
+target.test("queries", async ({ rejects }) => {
   const list = async (query: string, ...codes: number[]): Promise<void> =>
-    expectRejection(t, target, query.slice(0, 60), { path: `${maps}?${query}` }, ...codes);
+    rejects(query.slice(0, 60), { path: `${maps}?${query}` }, ...codes);
   const encode = encodeURIComponent;
   await list(`labelSelector=${encode("a in (")}`, 400);
   await list(`labelSelector=${encode(`${"(".repeat(5_000)}`)}`, 400);
@@ -114,18 +108,17 @@ t.test("queries", async (t) => {
   await list("watch=true&timeoutSeconds=x", 400);
   for (const grace of ["x", "99999999999999999999", "1e3", "-"]) {
     const path = `${maps}/nobody?gracePeriodSeconds=${grace}`;
-    await expectRejection(t, target, `gracePeriodSeconds=${grace}`, { method: "DELETE", path }, 400);
+    await rejects(`gracePeriodSeconds=${grace}`, { method: "DELETE", path }, 400);
   }
-  await stillServes(t, target, "odd queries");
 });
 
-t.test("a selector of thousands of values is served", async (t) => {
+target.test("a selector of thousands of values is served", async ({ t }) => {
   const values = Array.from({ length: 600 }, (_, i) => `v${i}`).join(",");
   const raw = await target.send({ path: `${maps}?labelSelector=${encodeURIComponent(`a in (${values})`)}` });
   t.equal(raw.statusCode, 200);
 });
 
-t.test("stalled request bodies do not block other requests", async (t) => {
+target.test("stalled request bodies do not block other requests", async ({ t }) => {
   const slow: Socket[] = [];
   t.teardown(() => slow.forEach((socket) => socket.destroy()));
   for (let i = 0; i < 200; i++) {
@@ -137,5 +130,4 @@ t.test("stalled request bodies do not block other requests", async (t) => {
   }
   await Promise.all(slow.map((socket) => new Promise((resolve) => socket.once("ready", resolve))));
   for (let i = 0; i < 20; i++) t.equal((await target.send({ path: maps })).statusCode, 200);
-  await stillServes(t, target, "two hundred slow requests");
 });

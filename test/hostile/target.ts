@@ -2,22 +2,18 @@
 // each attack the server must be running, must serve requests, and must be within its memory limit.
 import { readdir, readFile } from "node:fs/promises";
 import { connect } from "node:net";
-import type { Test } from "tap";
+import t, { type Test } from "tap";
 import { Agent, request } from "undici";
 import { adminToken, startApiProcess } from "../support/api-process.ts";
+import { post, type WorkRequest } from "./work/requests.ts";
 
 /** The limit on the server's peak resident memory. */
 const peakMemoryMax = 768 * 1024 * 1024;
 /** The deadline for a response. It is a loose bound for a loaded machine, not a performance target. */
 const responseTimeoutMs = 25_000;
 
-export interface Attack {
-  readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  readonly path: string;
-  readonly body?: string | Uint8Array;
-  readonly contentType?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-}
+export type Attack = Partial<WorkRequest> & { readonly path: string };
+type Rejects = (what: string, attack: Attack, ...codes: number[]) => Promise<void>;
 
 export interface TargetResponse {
   readonly statusCode: number;
@@ -35,57 +31,53 @@ export interface Target {
   readonly send: (attack: Attack) => Promise<TargetResponse>;
   /** Sends raw bytes on a new connection. @returns everything received until the server closed it */
   readonly sendRaw: (bytes: string | Uint8Array) => Promise<string>;
-  readonly peakMemory: () => Promise<number>;
-  readonly close: () => Promise<void>;
+  /** Adds a test, after which the server must accept a write and be within its memory limit. */
+  readonly test: (name: string, steps: (given: { t: Test; rejects: Rejects }) => Promise<void>) => void;
 }
 
 export const maps = "/api/v1/namespaces/default/configmaps";
 export const authorization = `Bearer ${adminToken}`;
 
 export async function startTarget(): Promise<Target> {
+  t.setTimeout(120_000);
   const server = await startApiProcess("--plain-http");
   const agent = new Agent({ headersTimeout: responseTimeoutMs, bodyTimeout: responseTimeoutMs });
-  return {
+  t.teardown(async () => {
+    await agent.destroy();
+    await server.close();
+  });
+  const target: Target = {
     port: server.port,
     send: (attack) => send(server.url, agent, attack),
     sendRaw: (bytes) => sendRaw(server.port, bytes),
-    peakMemory: () => peakMemory(server.pid),
-    close: async () => {
-      await agent.destroy();
-      await server.close();
-    },
+    test: (name, steps) =>
+      void t.test(name, async (t) => {
+        await steps({
+          t,
+          rejects: async (what, attack, ...codes) => isRejection(t, what, await target.send(attack), codes),
+        });
+        const made = await target.send(post(maps, { metadata: { generateName: "alive-" } }));
+        t.equal(made.statusCode, 201, "it still serves");
+        const peak = await peakMemory(server.pid);
+        t.ok(peak <= peakMemoryMax, `it had at most ${Math.round(peak / 1024 / 1024)} MiB`);
+      }),
   };
+  return target;
 }
 
 /** @throws AssertionError through `t` unless the response has one of `codes` and a Status with the reason */
-export async function expectRejection(
-  t: Test,
-  target: Target,
-  what: string,
-  attack: Attack,
-  ...codes: number[]
-): Promise<void> {
-  const res = await target.send(attack);
+function isRejection(t: Test, what: string, res: TargetResponse, codes: readonly number[]): void {
   const detail = `${what}: ${res.statusCode} ${res.status.reason ?? ""} ${res.status.message ?? res.text}`;
   t.ok(codes.includes(res.statusCode), detail.slice(0, 200));
   t.match(res.status, { kind: "Status", status: "Failure", code: res.statusCode, message: /./ }, `${what}: a Status`);
 }
 
-/** Checks that the server is running, serves writes and reads, and is within its memory limit. */
-export async function stillServes(t: Test, target: Target, after: string): Promise<void> {
-  const body = JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { generateName: "alive-" } });
-  const made = await target.send({ method: "POST", path: maps, body, contentType: "application/json" });
-  t.equal(made.statusCode, 201, `after ${after} it serves`);
-  const peak = await target.peakMemory();
-  t.ok(peak <= peakMemoryMax, `after ${after} it had at most ${Math.round(peak / 1024 / 1024)} MiB`);
-}
-
 async function send(url: string, dispatcher: Agent, attack: Attack): Promise<TargetResponse> {
-  const { method = "GET", path, body, contentType, headers = {} } = attack;
+  const { method = "GET", path, body, headers = {} } = attack;
   const res = await request(url + path, {
     method,
     dispatcher,
-    headers: { authorization, ...(contentType === undefined ? {} : { "content-type": contentType }), ...headers },
+    headers: { authorization, ...headers },
     ...(body === undefined ? {} : { body }),
   });
   const text = await res.body.text();

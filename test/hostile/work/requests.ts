@@ -47,7 +47,7 @@ export function filled(start: string, unit: string, end: string): string {
 
 type Body = JsonValue | Uint8Array;
 
-function withBody(method: WorkRequest["method"], path: string, type: string, body: Body): WorkRequest {
+export function withBody(method: WorkRequest["method"], path: string, type: string, body: Body): WorkRequest {
   const encoded = typeof body === "string" || body instanceof Uint8Array ? body : JSON.stringify(body);
   return { method, path, headers: { "content-type": `application/${type}` }, body: encoded };
 }
