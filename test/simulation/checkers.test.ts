@@ -54,14 +54,12 @@ function sender(memberId: MemberId, more: { log?: Partial<WalReplay>; hasUnsynce
   return { process: processOf(memberId), node, hasUnsyncedLog: more.hasUnsyncedLog ?? false, readLog: async () => log };
 }
 
-/** @returns a `report` callback, and `found`, which gives the first reported checker or "" */
-function reporter(): { readonly report: (checker: string) => void; readonly found: () => string } {
-  const found: string[] = [];
-  return { report: (checker) => found.push(checker), found: () => found[0] ?? "" };
-}
+const reported: string[] = [];
+const report = (checker: string): void => void reported.push(checker);
+/** The first checker that has reported since the last call, or "". */
+const found = (): string => reported.splice(0)[0] ?? "";
 
 t.test("oneLeaderPerTerm", async (t) => {
-  const { report, found } = reporter();
   const checker = new OneLeaderPerTerm(report);
   checker.onSend(sender(1n), [messageOf("MsgApp", { from: 1n, term: 2 })]);
   checker.onSend(sender(2n), [messageOf("MsgHeartbeat", { from: 2n, term: 3 })]);
@@ -71,58 +69,51 @@ t.test("oneLeaderPerTerm", async (t) => {
 });
 
 t.test("electionQuorum: too few votes, and two votes of one", async (t) => {
-  const few = reporter();
-  const checker = new ElectionQuorum(few.report);
+  const checker = new ElectionQuorum(report);
   checker.onSend(sender(2n), [messageOf("MsgVoteResp", { from: 2n, to: 1n, term: 2 })]);
   checker.onSend(sender(1n), [messageOf("MsgApp", { from: 1n, term: 2 })]);
-  t.equal(few.found(), "");
+  t.equal(found(), "");
   checker.onSend(sender(1n), [messageOf("MsgApp", { from: 1n, term: 3 })]);
-  t.equal(few.found(), "electionQuorum");
-  const twice = reporter();
-  const other = new ElectionQuorum(twice.report);
+  t.equal(found(), "electionQuorum");
+  const other = new ElectionQuorum(report);
   other.onSend(sender(2n), [messageOf("MsgVoteResp", { from: 2n, to: 1n, term: 2 })]);
   other.onSend(sender(2n), [messageOf("MsgVoteResp", { from: 2n, to: 3n, term: 2, reject: true })]);
-  t.equal(twice.found(), "");
+  t.equal(found(), "");
   other.onSend(sender(2n), [messageOf("MsgVoteResp", { from: 2n, to: 3n, term: 2 })]);
-  t.equal(twice.found(), "electionQuorum");
+  t.equal(found(), "electionQuorum");
 });
 
 t.test("logMatching: other data, and another past", async (t) => {
-  const data = reporter();
-  const checker = new LogMatching(data.report);
+  const checker = new LogMatching(report);
   checker.onSend(sender(1n), [messageOf("MsgApp", { logTerm: 1, entries: [entry(4, 2), entry(5, 2)] })]);
   checker.onSend(sender(1n), [messageOf("MsgApp", { logTerm: 2, entries: [entry(5, 2)] })]);
-  t.equal(data.found(), "");
+  t.equal(found(), "");
   checker.onSend(sender(1n), [messageOf("MsgApp", { logTerm: 2, entries: [entry(5, 2, "other")] })]);
-  t.equal(data.found(), "logMatching");
-  const past = reporter();
-  const other = new LogMatching(past.report);
+  t.equal(found(), "logMatching");
+  const other = new LogMatching(report);
   other.onSend(sender(1n), [messageOf("MsgApp", { logTerm: 2, entries: [entry(5, 3)] })]);
   other.onSend(sender(1n), [messageOf("MsgApp", { logTerm: 1, entries: [entry(5, 3)] })]);
-  t.equal(past.found(), "logMatching");
+  t.equal(found(), "logMatching");
 });
 
 t.test("commitQuorum: too few holders, and an earlier term's entry by counting", async (t) => {
   const lead = (commit: number, entries: readonly Entry[] = []): Message =>
     messageOf("MsgApp", { from: 1n, term: 2, commit, entries });
-  const few = reporter();
-  const checker = new CommitQuorum(few.report);
+  const checker = new CommitQuorum(report);
   checker.onSend(sender(1n), [lead(3, [entry(5, 2)])]);
   checker.onSend(sender(2n), [messageOf("MsgAppResp", { from: 2n, term: 2, index: 5 })]);
   checker.onSend(sender(1n), [lead(5, [entry(6, 2)])]);
-  t.equal(few.found(), "");
+  t.equal(found(), "");
   checker.onSend(sender(1n), [lead(6)]);
-  t.equal(few.found(), "commitQuorum");
-  const old = reporter();
-  const other = new CommitQuorum(old.report);
+  t.equal(found(), "commitQuorum");
+  const other = new CommitQuorum(report);
   other.onSend(sender(1n), [lead(3, [entry(4, 1), entry(5, 2)])]);
   other.onSend(sender(2n), [messageOf("MsgAppResp", { from: 2n, term: 2, index: 4 })]);
   other.onSend(sender(1n), [lead(4)]);
-  t.equal(old.found(), "commitQuorum");
+  t.equal(found(), "commitQuorum");
 });
 
 t.test("leaderCompleteness", async (t) => {
-  const { report, found } = reporter();
   const agreed = new AgreedLog();
   agreed.onEntryApplied(processOf(1n), new KvState(), entry(4, 1));
   const checker = new LeaderCompleteness(report, agreed);
@@ -137,9 +128,8 @@ t.test("leaderCompleteness", async (t) => {
 });
 
 t.test("stateMachineSafety: another history, and the same place twice", async (t) => {
-  const history = reporter();
   const agreed = new AgreedLog();
-  const checker = new StateMachineSafety(history.report, agreed);
+  const checker = new StateMachineSafety(report, agreed);
   const apply = (applied: Entry): void => {
     const state = new KvState();
     state.mix(applied);
@@ -148,33 +138,29 @@ t.test("stateMachineSafety: another history, and the same place twice", async (t
   };
   apply(entry(4, 1));
   apply(entry(4, 1));
-  t.equal(history.found(), "");
+  t.equal(found(), "");
   apply(entry(4, 1, "other"));
-  t.equal(history.found(), "stateMachineSafety");
-  const twice = reporter();
+  t.equal(found(), "stateMachineSafety");
   const state = new KvState();
   state.moveTo(4, 1);
-  new StateMachineSafety(twice.report, agreed).onApply(processOf(1n), state, [entry(4, 1)], { index: 4, term: 1 });
-  t.equal(twice.found(), "stateMachineSafety");
+  new StateMachineSafety(report, agreed).onApply(processOf(1n), state, [entry(4, 1)], { index: 4, term: 1 });
+  t.equal(found(), "stateMachineSafety");
 });
 
 t.test("appliedOnce: at two indexes, and after it was rejected", async (t) => {
-  const twice = reporter();
-  const checker = new AppliedOnce(twice.report);
+  const checker = new AppliedOnce(report);
   checker.onEntryApplied(processOf(1n), new KvState(), entry(4, 1, "a"));
   checker.onEntryApplied(processOf(2n), new KvState(), entry(4, 1, "a"));
-  t.equal(twice.found(), "");
+  t.equal(found(), "");
   checker.onEntryApplied(processOf(2n), new KvState(), entry(5, 1, "a"));
-  t.equal(twice.found(), "appliedOnce");
-  const rejected = reporter();
-  const other = new AppliedOnce(rejected.report);
+  t.equal(found(), "appliedOnce");
+  const other = new AppliedOnce(report);
   other.onWriteRejected("a");
   other.onEntryApplied(processOf(1n), new KvState(), entry(4, 1, "a"));
-  t.equal(rejected.found(), "appliedOnce");
+  t.equal(found(), "appliedOnce");
 });
 
 t.test("acknowledgedWrites", async (t) => {
-  const { report, found } = reporter();
   const checker = new AcknowledgedWrites(report);
   const state = new KvState();
   state.write({ id: "a", key: "k", value: "a" }, 4);
@@ -187,19 +173,16 @@ t.test("acknowledgedWrites", async (t) => {
 
 t.test("linearizableReads: an index from before, and a value from before", async (t) => {
   const read = { memberId: 1n, key: "k", index: 5, writtenAt: 4, floors: { applied: 5, written: 4 } };
-  const index = reporter();
-  new LinearizableReads(index.report).onRead(read);
-  t.equal(index.found(), "");
-  new LinearizableReads(index.report).onRead({ ...read, index: 4 });
-  t.equal(index.found(), "linearizableReads");
-  const value = reporter();
-  new LinearizableReads(value.report).onRead({ ...read, writtenAt: 3 });
-  t.equal(value.found(), "linearizableReads");
+  new LinearizableReads(report).onRead(read);
+  t.equal(found(), "");
+  new LinearizableReads(report).onRead({ ...read, index: 4 });
+  t.equal(found(), "linearizableReads");
+  new LinearizableReads(report).onRead({ ...read, writtenAt: 3 });
+  t.equal(found(), "linearizableReads");
 });
 
 t.test("membershipSafety: disjoint quorums, no voters, and different views", async (t) => {
   const change = (confState: ConfState, other?: ConfState): string => {
-    const { report, found } = reporter();
     const checker = new MembershipSafety(report, { index: 3, confState: voters });
     checker.onConfChanged(processOf(1n), 5, confState);
     checker.onConfChanged(processOf(2n), 5, other ?? confState);
@@ -214,18 +197,16 @@ t.test("membershipSafety: disjoint quorums, no voters, and different views", asy
 });
 
 t.test("durablePromises: an acknowledgement before the sync, and a vote that the disk does not have", async (t) => {
-  const early = reporter();
   const acknowledgement = [messageOf("MsgAppResp", { from: 1n, to: 2n, term: 2, index: 4 })];
-  new DurablePromises(early.report).onSend(sender(1n), acknowledgement);
-  t.equal(early.found(), "");
-  new DurablePromises(early.report).onSend(sender(1n, { hasUnsyncedLog: true }), acknowledgement);
-  t.equal(early.found(), "durablePromises");
-  const vote = reporter();
+  new DurablePromises(report).onSend(sender(1n), acknowledgement);
+  t.equal(found(), "");
+  new DurablePromises(report).onSend(sender(1n, { hasUnsyncedLog: true }), acknowledgement);
+  t.equal(found(), "durablePromises");
   const grant = async (hardState: WalReplay["hardState"]): Promise<string> => {
     const granted = [messageOf("MsgVoteResp", { from: 1n, to: 2n, term: 2 })];
-    new DurablePromises(vote.report).onSend(sender(1n, { log: { hardState } }), granted);
+    new DurablePromises(report).onSend(sender(1n, { log: { hardState } }), granted);
     await new Promise((resolve) => setImmediate(resolve));
-    return vote.found();
+    return found();
   };
   t.equal(await grant({ term: 2, vote: 2n, commit: 3 }), "");
   t.equal(await grant({ term: 1, vote: 0n, commit: 3 }), "durablePromises");
