@@ -19,7 +19,10 @@ function skipped(skipReason: string): Outcome {
 }
 
 t.test("each test file is in exactly one suite", async (t) => {
-  const files = globSync("{apps,libs,test,tools}/**/*.{test,long}.ts", { cwd: top, exclude: ["**/node_modules"] });
+  const files = globSync("{apps,libs,test,tools}/**/*.{test.ts,long.ts,scenario}", {
+    cwd: top,
+    exclude: ["**/node_modules"],
+  });
   t.strictSame(suites.flatMap(filesOf).sort(), files.sort());
 });
 
