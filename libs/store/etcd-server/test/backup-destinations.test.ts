@@ -274,13 +274,18 @@ t.test(
   "a new leader that has never used the directory does not write into its bare mount point",
   { timeout },
   async (t) => {
-    const cluster = await LocalCluster.start(t, 3, { backupLimits: { tickMs: 100 }, backupPlatform: inlineTransfers });
+    // Of three members, any might lead for a moment, and so use the directory. One that forgets its use stands in.
+    const cluster = await LocalCluster.start(t, 1, { backupLimits: { tickMs: 100 }, backupPlatform: inlineTransfers });
     const { server, name } = await cluster.leader();
     const directory = join(t.testdirName, "share");
     await setSchedule(server, { intervalMs: 3_600_000, directory, keepCount: 5, continuous: false });
     const { atMs } = await resultFrom(server, 0);
-    await server.put({ key: utf8(backupKeys.mount("", directory)), value: encodeRecord({ mountPoint: directory }) });
+    const ofAnyLeader = { key: utf8(backupKeys.mount("", directory)) };
+    t.equal((await server.range(ofAnyLeader)).kvs.length, 1, "the leader leaves a record for its successors");
+    await server.put({ ...ofAnyLeader, value: encodeRecord({ mountPoint: directory }) });
+    await server.deleteRange({ key: utf8(backupKeys.mount(name, directory)) });
     await cluster.stop(name);
+    await cluster.startMember(name);
     t.match(await resultFrom((await cluster.leader()).server, atMs + 1), { error: /is not mounted/ });
     await cluster.close();
   },

@@ -256,6 +256,7 @@ t.test("a bucket is proven by itself, when the directory went back with the stor
   await uploaded(first.id, await machine.put("abandoned", 5));
   t.equal((await machine.records()).history?.id, first.id, "an idle bucket's tip may be older than the compaction");
 
+  await machine.stop(); // It may still be uploading a snapshot.
   const before = [...bucket.sizes.keys()].filter((name) => !name.startsWith("histories/"));
   await site.revert(() => {
     rmSync(directory, { recursive: true });
