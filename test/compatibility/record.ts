@@ -1,9 +1,9 @@
 // Records the surface and the stored data of a release. Usage: node record.ts CHECKOUT fixtures/VERSION
 // CHECKOUT has the release with its packages installed. Needs kubectl. Certificates and CA keys are recorded only inside
 // the bundle, and belong to a cluster that exists only while this script runs.
-import { copyFileSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "@triarch/machine";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
@@ -11,6 +11,7 @@ import { recordDefaults } from "./record-defaults.ts";
 import { recordFiles } from "./record-files.ts";
 import { recordHosts } from "./record-hosts.ts";
 import {
+  addedTo,
   components,
   disruptiveJsonFields,
   fixtureBasePort,
@@ -54,6 +55,14 @@ async function sealedSnapshot(): Promise<string> {
   throw new Error("no scheduled snapshot was taken");
 }
 
+/** Every release's flags and exports are checked against the same sources, so a fixture has only those that it added. */
+function withoutEarlier(part: "commands" | "programs" | "exports", surface: Surface): Surface {
+  const isEarlier = (file: string) => dirname(file).localeCompare(out, "en", { numeric: true }) < 0;
+  const files = globSync(join(dirname(out), "*/surface.json")).filter(isEarlier);
+  const earlier = files.map((file) => (JSON.parse(readFileSync(file, "utf8")) as Record<typeof part, Surface>)[part]);
+  return addedTo(earlier, surface);
+}
+
 mkdirSync(out, { recursive: true });
 await recordFiles(checkout, out);
 await recordDefaults(checkout, out);
@@ -81,9 +90,9 @@ try {
     sealed,
     json,
     hostJson,
-    commands: await commandFlags([]),
-    programs,
-    exports: packageExports(checkout),
+    commands: withoutEarlier("commands", await commandFlags([])),
+    programs: withoutEarlier("programs", programs),
+    exports: withoutEarlier("exports", packageExports(checkout)),
   };
   writeFileSync(join(out, "surface.json"), `${JSON.stringify(surface, undefined, 1)}\n`);
 } finally {

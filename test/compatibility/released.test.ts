@@ -26,6 +26,7 @@ import {
   type Surface,
 } from "./surface.ts";
 
+/** Each has only the flags and exports that it added to the earlier ones. */
 const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third, "0.4.0": fourth });
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
@@ -51,7 +52,7 @@ t.test("every command and program keeps its flags", async (t) => {
     commands[command] = flagsOf(help);
   }
   const programs: Surface = {};
-  for (const name of Object.keys(fourth.programs)) {
+  for (const name of new Set(releases.flatMap(([, released]) => Object.keys(released.programs)))) {
     programs[name] = flagsOf(await node([join(top, "dist", `${name}.js`), "--help"]));
   }
   for (const [version, released] of releases) {

@@ -101,3 +101,14 @@ export function missingFrom(before: Surface, now: Surface): string[] {
     return missing.map((name) => `${key}: ${name}`);
   });
 }
+
+/** The keys and names of `now` that none of `earlier` has. */
+export function addedTo(earlier: readonly Surface[], now: Surface): Surface {
+  const added: Surface = {};
+  for (const [key, names] of Object.entries(now)) {
+    const known = new Set(earlier.flatMap((surface) => surface[key] ?? []));
+    const newNames = names.filter((name) => !known.has(name));
+    if (newNames.length > 0 || !earlier.some((surface) => key in surface)) added[key] = newNames;
+  }
+  return added;
+}
