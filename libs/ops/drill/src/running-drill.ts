@@ -76,7 +76,8 @@ export class RunningDrill implements Drill {
     parts.evidence.activeFaults = this.#active;
     this.servers = parts.servers;
     this.leader = leader;
-    this.voterCount = parts.members.withRole("follower").length + 1;
+    // A drill begins only when every server votes. The observed roles would omit one that is slow to respond right now.
+    this.voterCount = parts.servers.length;
   }
 
   get follower(): ServerEndpoint {
