@@ -31,7 +31,13 @@ export const hostActions: Readonly<Record<string, Act>> = {
   }),
 
   launch: onEach(async (host, flags) => host.launch(...flags)),
-  stop: onEach((host) => host.stop()),
+
+  stop: onEach(async (host) => {
+    if (host.isRunning) return host.stop();
+    // The run that was started has failed, and systemd keeps starting others.
+    await host.shell(`systemctl stop triarch-${host.role}`, {});
+  }),
+
   forget: onEach(async (host, _words, { site }) => void site.hosts.delete(host)),
   install: onEach((host, [version]) => host.machine.install(oneOf(version, versions))),
   image: async ({ site }, [version]) => void (site.model.version = oneOf(version, versions)),

@@ -42,7 +42,8 @@ export function converge(site: Site, firstPauseSeconds = pauseSeconds): Promise<
 async function revive(site: Site, host: Host): Promise<void> {
   const latest = host.output.trim().split("\n").at(-1) ?? "";
   const [, ...flags] = commandsIn(latest).find(([command]) => command === host.role) ?? [];
-  if (flags.length === 0) return host.launch();
+  // A lost address is back when its step ends, although the host's latest line may still offer a move.
+  if (flags.length === 0 || flags.includes("--advertise-address")) return host.launch();
   site.say(`${host.name} says: ${lastLines(host.output)}`);
   const other = site.servers.find((server) => server !== host && server.isReady);
   expect(other !== undefined, `${host.name} has no server to join`);
