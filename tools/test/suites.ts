@@ -253,6 +253,8 @@ const namedSuites: readonly Suite[] = [
     name: "long-cases",
     files: ["test/scenario/cases/*.scenario"],
     except: [integrationCase],
+    // Each has a lab of its own.
+    cores: 1,
     budgetMinutes: 120,
   },
   { ...long, name: "long-findings", files: ["test/scenario/findings/*"], requires: [], cores: 1, budgetMinutes: 60 },
