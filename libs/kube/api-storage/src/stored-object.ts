@@ -171,7 +171,8 @@ export class ResourceForm {
   /** An object whose selector fields cannot be extracted counts as corrupt, like one with malformed JSON. */
   fieldsOf(key: ObjectKey, object: JsonObject | Uint8Array): SelectorValues {
     try {
-      const isDeep = this.resource.custom !== undefined;
+      // Only the selectable fields of a custom resource can lie outside the outline.
+      const isDeep = (this.resource.custom?.indexedFields ?? "") !== "";
       const known = object instanceof Uint8Array ? parseObject(isDeep ? object : outlineOf(object)) : object;
       return this.#fieldsOf(this.resource, known);
     } catch (error) {

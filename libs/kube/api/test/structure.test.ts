@@ -200,6 +200,9 @@ t.test("invalid JSON gets Go's error message", async (t) => {
     ["-x", "invalid character 'x' in numeric literal"],
     ['"\n"', "invalid character '\\n' in string literal"],
     ['"\\q"', "invalid character 'q' in string escape code"],
+    ['"\\u00e9\\u00g9"', "invalid character 'g' in \\u hexadecimal character escape"],
+    [`"${"a\\n".repeat(5_000)}"!`, "invalid character '!' after top-level value"],
+    ['"a\\', "unexpected end of JSON input"],
   ];
   for (const [text, sentence] of sentences)
     t.throws(() => parseJson(text, { findDuplicates: false }), new JsonSyntaxError(sentence), text);

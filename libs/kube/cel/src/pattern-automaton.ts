@@ -37,7 +37,8 @@ interface State {
   readonly states: ReadonlyMap<string, State>;
 }
 
-// Scratch buffers. They can be shared because each character is processed synchronously.
+// Scratch buffers. They can be shared because each character is processed synchronously. They are overwritten, since an
+// array that is emptied gives up its storage, and would grow again for each character.
 let seen = new Int32Array(1_024);
 let stamp = 0;
 const waiting: number[] = [];
@@ -85,7 +86,6 @@ export class PatternAutomaton {
       const code = text.codePointAt(at) as number;
       if (code > 0xffff) at++;
       const next = current === threadBuffers[0] ? threadBuffers[1] : threadBuffers[0];
-      next.length = 0;
       current = this.#follow(current, { before: last, after: code }, next);
       last = code;
     }
@@ -99,13 +99,15 @@ export class PatternAutomaton {
   #follow(places: readonly number[], around: Around, next: number[]): readonly number[] | undefined {
     const { steps, sets } = this.#program;
     const { after } = around;
+    let length = 0;
     for (const place of closureOf(this.#program, places, around)) {
       if (steps[place * stepLength] === ops.match) return undefined;
       const set = sets[steps[place * stepLength + 1] as number] as CharacterSet;
-      if (after !== undefined && includes(set, after)) next.push(place + 1);
+      if (after !== undefined && includes(set, after)) next[length++] = place + 1;
     }
     // A match may start at any position.
-    next.push(0);
+    next[length++] = 0;
+    next.length = length;
     return next;
   }
 
@@ -158,12 +160,13 @@ export function closureOf(
   const { steps } = program;
   if (seen.length * stepLength < steps.length) seen = new Int32Array(steps.length / stepLength);
   stamp = stamp === 0x7fff_ffff ? 1 : stamp + 1;
-  reached.length = 0;
   let count = 0;
-  waiting.length = 0; // A call that exceeded the step limit may have left entries.
+  let reachedCount = 0;
+  let waitingCount = 0;
   for (let origin = 0; origin < places.length; origin++) {
-    waiting.push(places[origin] as number);
-    for (let place = waiting.pop(); place !== undefined; place = waiting.pop()) {
+    waiting[waitingCount++] = places[origin] as number;
+    while (waitingCount > 0) {
+      const place = waiting[--waitingCount] as number;
       if (seen[place] === stamp) continue;
       seen[place] = stamp;
       if (++count % placesPerStep === 0 || count > largePlaces) step();
@@ -171,20 +174,22 @@ export function closureOf(
       const first = steps[at + 1] as number;
       switch (steps[at]) {
         case ops.jump:
-          waiting.push(place + first);
+          waiting[waitingCount++] = place + first;
           break;
         case ops.split:
-          waiting.push(place + (steps[at + 2] as number), place + first);
+          waiting[waitingCount++] = place + (steps[at + 2] as number);
+          waiting[waitingCount++] = place + first;
           break;
         case ops.assert:
-          if (holds(first, around)) waiting.push(place + 1);
+          if (holds(first, around)) waiting[waitingCount++] = place + 1;
           break;
         default:
-          reached.push(place);
+          reached[reachedCount++] = place;
           origins?.push(origin);
       }
     }
   }
+  reached.length = reachedCount;
   return reached;
 }
 

@@ -69,9 +69,7 @@ export function countMembers(text: string): number {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
     if (code === colon) members += 1;
-    else if (code === quote) {
-      for (i += 1; text.charCodeAt(i) !== quote; i++) if (text.charCodeAt(i) === backslash) i += 1;
-    }
+    else if (code === quote) i = closingQuote(text, i);
   }
   return members;
 }
@@ -84,11 +82,19 @@ export function countValues(text: string): number {
     if (code === comma) values += 1;
     else if (code === openBrace) values += text.charCodeAt(i + 1) === closeBrace ? 0 : 1;
     else if (code === openBracket) values += text.charCodeAt(i + 1) === closeBracket ? 0 : 1;
-    else if (code === quote) {
-      for (i += 1; i < text.length && text.charCodeAt(i) !== quote; i++) if (text.charCodeAt(i) === backslash) i += 1;
-    }
+    else if (code === quote) i = closingQuote(text, i);
   }
   return values;
+}
+
+/** @returns its offset, or the length of the text if the string does not end */
+function closingQuote(text: string, opening: number): number {
+  for (let at = text.indexOf('"', opening + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(at - 1 - backslashes) === backslash) backslashes += 1;
+    if (backslashes % 2 === 0) return at;
+  }
+  return text.length;
 }
 
 const [comma, openBracket, closeBracket, openBrace, closeBrace] = [0x2c, 0x5b, 0x5d, 0x7b, 0x7d];
@@ -183,33 +189,27 @@ function pathOf({ path }: Scanner, key: string): string | undefined {
   return length > pathLengthMax ? undefined : [...path, `.${key}`].join("").replace(/^\./, "");
 }
 
+/** Valid content of a string. The repetitions are bounded, because the engine keeps a stack entry for each. */
+const stringContent = /(?:[ !#-[\]-\uffff]{1,1000}|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,1000}/y;
+
 function scanString(scanner: Scanner): string {
-  const start = scanner.at;
-  let isEscaped = false;
-  for (scanner.at += 1; ; scanner.at += 1) {
-    const letter = scanner.text[scanner.at];
-    if (letter === '"') break;
-    if (letter === undefined || letter < " ") throw unexpected(scanner, "in string literal");
-    if (letter === "\\") {
-      isEscaped = true;
-      scanEscape(scanner);
-    }
-  }
+  const { text, at: start } = scanner;
   scanner.at += 1;
-  if (!isEscaped) return scanner.text.slice(start + 1, scanner.at - 1);
-  return JSON.parse(scanner.text.slice(start, scanner.at)) as string;
+  stringContent.lastIndex = scanner.at;
+  while (text[scanner.at] !== '"' && stringContent.test(text)) scanner.at = stringContent.lastIndex;
+  if (text[scanner.at] === "\\") throw invalidEscape(scanner);
+  if (text[scanner.at] !== '"') throw unexpected(scanner, "in string literal");
+  scanner.at += 1;
+  const content = text.slice(start + 1, scanner.at - 1);
+  return content.includes("\\") ? (JSON.parse(text.slice(start, scanner.at)) as string) : content;
 }
 
-function scanEscape(scanner: Scanner): void {
+function invalidEscape(scanner: Scanner): Error {
   scanner.at += 1;
-  const letter = scanner.text[scanner.at];
-  if (letter === undefined || !'bfnrt\\/"u'.includes(letter)) throw unexpected(scanner, "in string escape code");
-  if (letter !== "u") return;
-  for (let i = 0; i < 4; i++) {
-    scanner.at += 1;
-    if (!"0123456789abcdefABCDEF".includes(scanner.text[scanner.at] ?? "end"))
-      throw unexpected(scanner, "in \\u hexadecimal character escape");
-  }
+  if (scanner.text[scanner.at] !== "u") return unexpected(scanner, "in string escape code");
+  scanner.at += 1;
+  while (/[\da-fA-F]/.test(scanner.text[scanner.at] ?? "")) scanner.at += 1;
+  return unexpected(scanner, "in \\u hexadecimal character escape");
 }
 
 function scanLiteral(scanner: Scanner, literal: string): void {

@@ -16,6 +16,7 @@ import {
 import { assertDefined, flatText, type Rng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { readFresh } from "../identity/bound-objects.ts";
+import { yieldToOthers } from "../request/pause.ts";
 import type { ResourceStore } from "@triarch/api-storage/internal";
 import { type AdmissionPlugin, type CreateAdmission, isCore, forbiddenError } from "./admission.ts";
 
@@ -32,6 +33,8 @@ const mirrorAnnotation = "kubernetes.io/config.mirror";
 /** A new namespace gets its default service account shortly after creation, so the lookup is retried. */
 const defaultLookupsMax = 10;
 const defaultLookupWaitMs = 150;
+/** Parsing more containers has already held the thread for long. */
+const unpausedContainersMax = 1_000;
 
 export function serviceAccounts(platform: Platform, options: ServiceAccountsOptions): AdmissionPlugin {
   return {
@@ -43,6 +46,7 @@ export function serviceAccounts(platform: Platform, options: ServiceAccountsOpti
       if (textAt(spec, "serviceAccountName") === "") spec["serviceAccountName"] = defaultAccount;
       spec["serviceAccount"] = spec["serviceAccountName"];
       const account = await accountOf(platform, options, request, textAt(spec, "serviceAccountName"));
+      if (listAt(spec, "containers").length > unpausedContainersMax) await yieldToOthers(platform);
       if (mountsToken(spec, account)) mountToken(spec, options.rng);
       if (listAt(spec, "imagePullSecrets").length === 0) takePullSecrets(spec, account);
     },

@@ -16,6 +16,7 @@ import {
   childOf,
   deepCopy,
   deepEqual,
+  isObject,
   type JsonObject,
   listAt,
   type MutableObject,
@@ -87,11 +88,19 @@ function definitionController(registry: Registry, logger: Logger): ObjectControl
       const { items } = await store.list(resource, { resourceVersion: "0" });
       const others = items.filter(isReadable).map((item) => item.object());
       const plan = (current: JsonObject): MutableObject => acceptNames(current, others, registry.clock.nowMs());
-      if (!deepEqual(plan(definition), definition)) await write(registry, resource, definition, { produce: plan });
-      else await registerVersions(registry, definition);
+      const outline = withoutSchemas(definition);
+      if (!deepEqual(plan(outline), outline)) await write(registry, resource, definition, { produce: plan });
+      else await registerVersions(registry, outline);
       return undefined;
     },
   });
+}
+
+/** Names and served versions do not depend on the schemas, which are costly to copy and to compile. */
+function withoutSchemas(definition: JsonObject): JsonObject {
+  const spec = objectAt(definition, "spec") ?? {};
+  const versions = listAt(spec, "versions").filter(isObject);
+  return { ...definition, spec: { ...spec, versions: versions.map(({ schema: _schema, ...version }) => version) } };
 }
 
 /** Deletes the definition's objects, waits for their finalizers and for `definitionLingerMs`, then removes it. */

@@ -94,7 +94,9 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
   const rulesFor = (user: UserInfo, namespace: string): readonly PolicyRule[] => {
     const keys = [subjectKey("User", user.name), ...user.groups.map((name) => subjectKey("Group", name))];
     const places = namespace === "" ? [""] : ["", namespace];
-    return joined(places.map(grantsIn).flatMap((grants) => keys.map((key) => grants.get(key) ?? [])));
+    const grantedBy = (grants: Grants): (readonly PolicyRule[])[] =>
+      keys.map((key) => grants.get(key)).filter((rules) => rules !== undefined);
+    return joined(places.map(grantsIn).flatMap(grantedBy));
   };
   return { rulesFor, rulesOf };
 }

@@ -15,6 +15,7 @@ import { nodeNameOf, type PolicyRule, type RequestAttributes, type UserInfo } fr
 import type { RequestDetails } from "../../identity/access-review-spec.ts";
 import { extraOf } from "../../identity/configured-tokens.ts";
 import type { ApiResponse } from "../../request/response.ts";
+import { pauseAfterParsing } from "../../request/pause.ts";
 import { selectedValue } from "../../request/request-info.ts";
 import type { ResourceCall } from "../api.ts";
 import { selectorErrors } from "./access-selectors.ts";
@@ -66,12 +67,14 @@ export async function handleSelfSubjectRulesReview(call: ResourceCall): Promise<
   });
 }
 
-async function decided({ api }: ResourceCall, user: UserInfo, spec: JsonObject): Promise<JsonObject> {
+async function decided({ api, request }: ResourceCall, user: UserInfo, spec: JsonObject): Promise<JsonObject> {
   const { authorizers, reasonFor } = api.identity;
   const attributes = attributesOf(spec);
   const decision = await authorizers.decide(user, attributes, () =>
     detailsOf(objectAt(spec, "resourceAttributes") ?? {}),
   );
+  // The decision and its reason each go through all groups of the subject.
+  await pauseAfterParsing(api.platform, request.body);
   const { allowed, denied = false, error, reason = denied ? "" : reasonFor(user, attributes) } = decision;
   return {
     allowed,
