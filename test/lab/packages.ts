@@ -7,6 +7,7 @@ import { version as builtVersion } from "@triarch/operation";
 import type { Version } from "@triarch/scenario";
 import { ensureBuilt } from "../../tools/build/freshness.js";
 import { formats } from "../../tools/package/formats.ts";
+import { precompileOnce } from "../../tools/package/precompile.ts";
 import { stage, top } from "../../tools/package/stage.ts";
 import { laterVersion } from "../hosts/installation.ts";
 import { installRelease } from "../hosts/release-checkout.ts";
@@ -49,6 +50,7 @@ export class Packages {
     await mkdir(work, { recursive: true });
     ensureBuilt();
     stage(prefix, architecture);
+    await precompileOnce(prefix);
     for (const file of name === "next" ? globSync(join(prefix, "lib/triarch/{dist/*.js,package.json}")) : [])
       await writeFile(file, (await readFile(file, "utf8")).replaceAll(`"${builtVersion}"`, `"${version}"`));
     return join(outDir, formats.deb.pack({ prefix, work, outDir, version, architecture, isCompressed: false }));

@@ -2,12 +2,14 @@
 // which a recovery waits for, would take twice the CPU of a later one.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdtempDisposableSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync, statSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { top } from "./stage.ts";
 
+const compiledPath = "lib/triarch/dist/compiled";
 const timeoutMs = 180_000;
 /** The supervisor terminates its threads, so they save their code only at the loader's first checkpoint. */
 const threadsSavedMs = 3_500;
@@ -56,8 +58,22 @@ export async function precompile(prefix: string): Promise<void> {
   run(`snapshot restore backup --key-file key ${host} --data-dir b`);
   await serve(`api --port ${await freePort()} --token ${crypto.randomUUID()} --data-dir c`, "kubeconfig is");
   for (const folder of globSync(join(cache, "*/chunks")))
-    cpSync(folder, join(prefix, "lib/triarch/dist/compiled"), { recursive: true });
-  execFileSync("chmod", ["-R", "a+rX", join(prefix, "lib/triarch/dist/compiled")]);
+    cpSync(folder, join(prefix, compiledPath), { recursive: true });
+  execFileSync("chmod", ["-R", "a+rX", join(prefix, compiledPath)]);
+}
+
+/** Like `precompile`, but keeps the result until dist/ is built again. Several processes may call it at once. */
+export async function precompileOnce(prefix: string): Promise<void> {
+  const cache = join(top, ".cache/compiled");
+  const kept = join(cache, String(statSync(join(top, "dist/cli.js")).mtimeMs));
+  if (existsSync(kept)) return cpSync(kept, join(prefix, compiledPath), { recursive: true });
+  await precompile(prefix);
+  if (existsSync(kept)) return;
+  for (const outdated of globSync(join(cache, "[0-9]*"))) rmSync(outdated, { recursive: true, force: true });
+  mkdirSync(cache, { recursive: true });
+  using staging = mkdtempDisposableSync(join(cache, "new-"));
+  cpSync(join(prefix, compiledPath), join(staging.path, "code"), { recursive: true });
+  if (!existsSync(kept)) renameSync(join(staging.path, "code"), kept);
 }
 
 async function freePort(): Promise<number> {
