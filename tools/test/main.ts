@@ -36,7 +36,12 @@ function busySeconds(): number {
   return cpus().reduce((sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq, 0) / 1000;
 }
 
-async function runTiers(steps: readonly Step[], options: Options, signal: AbortSignal): Promise<Outcome[]> {
+async function runTiers(
+  steps: readonly Step[],
+  options: Options,
+  signal: AbortSignal,
+  setUp: Promise<unknown>,
+): Promise<Outcome[]> {
   const journal = new Journal();
   const cache = options.cached ? new ResultCache(await inputHashes()) : undefined;
   const outcomes = steps.flatMap((step) => (options.resume ? journal.passed(step.name) : cache?.passed(step)) ?? []);
@@ -44,7 +49,7 @@ async function runTiers(steps: readonly Step[], options: Options, signal: AbortS
   if (options.resume) console.log(`[resume] ${done.size} of ${steps.length} steps have already passed`);
   if (cache !== undefined)
     console.log(`[cache] ${done.size} of ${steps.length} steps have passed with the same inputs`);
-  const run = { cores: options.cores, signal, onOutcome: (outcome: Outcome) => journal.record(outcome) };
+  const run = { cores: options.cores, signal, setUp, onOutcome: (outcome: Outcome) => journal.record(outcome) };
   for (const tier of options.tiers) {
     const remaining = steps.filter(({ name, suite }) => suite.tier === tier && !done.has(name));
     if (remaining.length === 0 || signal.aborted) continue;
@@ -66,7 +71,7 @@ async function main(): Promise<void> {
   const signal = interruption();
   const say = (line: string): void => console.log(`[set-up] ${line}`);
   for (const line of await takeDownLeftOvers(top)) say(line);
-  const machine = await setUpMachine(top, {
+  const setUp = setUpMachine(top, {
     requires: new Set(steps.flatMap(({ suite }) => suite.requires)),
     systemPackages: options.systemPackages,
     long: options.tiers.includes("long"),
@@ -74,8 +79,9 @@ async function main(): Promise<void> {
   });
   let outcomes: readonly Outcome[];
   try {
-    outcomes = await runTiers(steps, options, signal);
+    outcomes = await runTiers(steps, options, signal, setUp);
   } finally {
+    const machine = await setUp;
     for (const line of await takeDownLeftOvers(top)) console.log(`[clean-up] ${line}`);
     await machine.undo();
   }

@@ -8,10 +8,13 @@ import type { TestProcess } from "./test-process.ts";
 export interface RunOptions {
   readonly cores: number;
   readonly signal: AbortSignal;
+  /** Test files wait for it. Lint and the type check need nothing, so they run while it downloads. */
+  readonly setUp?: Promise<unknown>;
   readonly onOutcome?: (outcome: Outcome) => void;
 }
 
-export async function runSteps(steps: readonly Step[], { cores, signal, onOutcome }: RunOptions): Promise<Outcome[]> {
+export async function runSteps(steps: readonly Step[], options: RunOptions): Promise<Outcome[]> {
+  const { cores, signal, setUp, onOutcome } = options;
   const outcomes: Outcome[] = [];
   const waiting = new Set(steps);
   const running = new Map<Step, Promise<void>>();
@@ -21,6 +24,7 @@ export async function runSteps(steps: readonly Step[], { cores, signal, onOutcom
     const { suite, lane, sharesProcess } = step;
     const testProcess = (sharesProcess ? idle.get(suite)?.testProcess : undefined) ?? processFor(step);
     if (sharesProcess) idle.delete(suite);
+    if (suite.command === undefined) await setUp;
     const outcome = await runStep(step, testProcess, signal);
     const hasNext = sharesProcess && waiting.values().some((other) => other.suite === suite && other.sharesProcess);
     if (hasNext) idle.set(suite, { lane, testProcess });

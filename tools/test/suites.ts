@@ -201,7 +201,7 @@ const namedSuites: readonly Suite[] = [
     reads: guides,
     budgetMinutes: 9,
     timeoutMinutes: 20,
-    cores: clusterCores + lightCores,
+    lane: "lab",
   },
   {
     ...integration,
@@ -212,7 +212,7 @@ const namedSuites: readonly Suite[] = [
     reads: guides,
     budgetMinutes: 6,
     timeoutMinutes: 15,
-    cores: clusterCores + lightCores,
+    lane: "lab",
   },
   // Mostly waits for leases to expire.
   {
