@@ -57,7 +57,8 @@ t.test("an external cloud provider", { timeout, skip }, async (t) => {
     const { stdout } = await s1.try("doctor", "--cluster", "-o", "json");
     const { checks } = JSON.parse(stdout) as { checks: Check[] };
     const withPods = checks.filter(({ detail }) => detail.includes("pod traffic")).map(({ name }) => name);
-    assert.deepEqual(withPods.toSorted(), ["a1 to s1", "s1 pods to a1", "s1 to a1"], stdout);
+    const paths = ["a1 to a1", "a1 to s1", "s1 pods to a1", "s1 pods to s1", "s1 to a1", "s1 to s1"];
+    assert.deepEqual(withPods.toSorted(), paths, stdout);
     return checks.filter(({ name, result }) => result !== "ok" && name !== "backups");
   };
 
