@@ -58,7 +58,8 @@ export const limitCases: readonly WorkCase[] = [
   work("limit: a pod that defaults make too large", 413, () =>
     post(pods, pod("l10", {}, { containers: list(300_000, () => ({})) })),
   ),
-  work("list: YAML on the main thread", 200, () => listOf("yaml", 2_400, "application/yaml")),
+  work("list: YAML on the main thread", 200, () => listOf("small-yaml", 950, "application/yaml")),
+  work("list: YAML on a worker", 200, () => listOf("yaml", 2_400, "application/yaml")),
   work("list: a table of large objects", 200, () => listOf("table", 20_000, table)),
   work("list: a watch as a table", 200, () =>
     listOf("watch", 3_000, table, "&watch=1&timeoutSeconds=3&includeObject=None"),

@@ -5,7 +5,7 @@ import { exactJson, type JsonObject, objectAt, parseExactJson, textAt } from "@t
 import { utf8, utf8Text } from "@triarch/base";
 import { isConverted, servedObject } from "../resources/stored-version.ts";
 import type { Form } from "./accept.ts";
-import { isLargeJson } from "./large-documents.ts";
+import { isLargeJson, largeValuesMin, largeYamlValuesMin } from "./large-documents.ts";
 import { metadataOf, rowOf, tableOf } from "./views.ts";
 import { yamlText } from "./yaml-text.ts";
 
@@ -21,8 +21,9 @@ export interface ItemFormat {
 export type EncodeElsewhere = (resource: ResourceInfo, item: EncodedObject, format: ItemFormat) => Promise<Uint8Array>;
 
 /** The results of a conversion webhook are only on this thread. */
-export function isEncodedElsewhere(shown: ResourceInfo, item: EncodedObject): boolean {
-  return shown.custom?.conversion?.converted === undefined && isLargeJson(item.json());
+export function isEncodedElsewhere(shown: ResourceInfo, item: EncodedObject, { encoding }: Form): boolean {
+  const valuesMin = encoding === "yaml" ? largeYamlValuesMin : largeValuesMin;
+  return shown.custom?.conversion?.converted === undefined && isLargeJson(item.json(), valuesMin);
 }
 
 /** Bypasses the cache of decoded objects, because a long list would evict everything else. */

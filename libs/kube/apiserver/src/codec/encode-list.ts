@@ -90,7 +90,7 @@ function itemEncoding(
   }
   return {
     encode: (item) =>
-      encodeElsewhere !== undefined && isEncodedElsewhere(resource, item)
+      encodeElsewhere !== undefined && isEncodedElsewhere(resource, item, form)
         ? encodeElsewhere(resource, item, format)
         : encodeStoredItem(resource, item.json(), format),
   };

@@ -2,18 +2,20 @@
 
 /** Any stage of a request takes a few tens of milliseconds for this many values. */
 export const largeValuesMin = 10_000;
+/** Writing YAML costs several times as much. */
+export const largeYamlValuesMin = 4_000;
 
 const valueStarts = [...Buffer.from(",{[")];
 
 /** It also counts the punctuation in strings, and so may call a cheap document large. */
-export function isLargeJson(json: Uint8Array): boolean {
-  if (json.length < 2 * largeValuesMin) return false;
+export function isLargeJson(json: Uint8Array, valuesMin = largeValuesMin): boolean {
+  if (json.length < 2 * valuesMin) return false;
   const bytes = Buffer.from(json.buffer, json.byteOffset, json.length);
   let values = 0;
   for (const byte of valueStarts) {
     for (let at = bytes.indexOf(byte); at >= 0; at = bytes.indexOf(byte, at + 1)) {
       values += 1;
-      if (values >= largeValuesMin) return true;
+      if (values >= valuesMin) return true;
     }
   }
   return false;

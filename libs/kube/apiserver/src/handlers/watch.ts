@@ -184,7 +184,7 @@ function eventWriter(
     // No other watcher gets the events of this one's initial state, so a frame would be copied once and discarded.
     if (piecesOfAdded !== undefined && output.isGathering && event.type === "ADDED")
       return encodingBudget.run(() => piecesOfAdded(event.object.message()));
-    if (encodeElsewhere !== undefined && isEncodedElsewhere(shown, event.object))
+    if (encodeElsewhere !== undefined && isEncodedElsewhere(shown, event.object, form))
       return encodeElsewhere(shown, event.object, formatOf(event.type));
     return (sharesFrames ? frames.get(event) : undefined) ?? encodingBudget.run(() => encodeHere(event, shown));
   };
