@@ -94,6 +94,7 @@ export const limits: readonly Statement[] = [
   states`of the last ${ring.number("freshMs")}, up to ${ring.number("eventsMax")} events`,
   states`cache never exceeds ${ring.number("bytesMax")}`,
   states`Objects with ${largeDocuments.number("largeValuesMin")} values`,
+  states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
   states`API | ${transport.number("connectionsMax")}, or ${transport.number("descriptorShare")}`,
   states`that is less | ${transport.number("handshakeTimeoutMs")}`,
   states`and ${transport.number("requestReadTimeoutMs")} each for a request's headers`,
