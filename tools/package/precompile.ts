@@ -68,12 +68,17 @@ export async function precompileOnce(prefix: string): Promise<void> {
   const kept = join(cache, String(statSync(join(top, "dist/cli.js")).mtimeMs));
   if (existsSync(kept)) return cpSync(kept, join(prefix, compiledPath), { recursive: true });
   await precompile(prefix);
-  if (existsSync(kept)) return;
-  for (const outdated of globSync(join(cache, "[0-9]*"))) rmSync(outdated, { recursive: true, force: true });
+  const outdated = globSync(join(cache, "[0-9]*")).filter((folder) => folder !== kept);
+  for (const folder of outdated) rmSync(folder, { recursive: true, force: true });
   mkdirSync(cache, { recursive: true });
   using staging = mkdtempDisposableSync(join(cache, "new-"));
   cpSync(join(prefix, compiledPath), join(staging.path, "code"), { recursive: true });
-  if (!existsSync(kept)) renameSync(join(staging.path, "code"), kept);
+  try {
+    renameSync(join(staging.path, "code"), kept);
+  } catch (error) {
+    // Another process may have stored its result first.
+    if (!existsSync(kept)) throw error;
+  }
 }
 
 async function freePort(): Promise<number> {
