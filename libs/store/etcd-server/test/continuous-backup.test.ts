@@ -19,6 +19,12 @@ import { resultFrom, setSchedule } from "./scheduled-snapshots.ts";
 
 t.setTimeout(120_000);
 
+/** The last revision in the hidden files of quiet changes, or 0. */
+function checkpointedRevision(directory: string): number {
+  const names = readdirSync(join(directory, "changes"));
+  return Math.max(0, ...names.map((name) => Number(/^\.quiet-.*-r\d+-r(\d+)-/.exec(name)?.[1] ?? 0)));
+}
+
 t.test("every acknowledged revision can be restored", async (t) => {
   const cluster = await LocalCluster.start(t, 3, {
     backupLimits: { cutIntervalMs: 0, mergeCount: 4, checkpointIntervalMs: 0 },
@@ -72,7 +78,8 @@ t.test("every acknowledged revision can be restored", async (t) => {
   const before = (await list()).segments().at(-1)?.lastRevision;
   let quiet = 0;
   for (let i = 0; i < 100; i++) quiet = await put(`/registry/${i % 2 ? "events" : "leases"}/${i % 5}`);
-  await until(async () => readdirSync(join(directory, "changes")).some((file) => file.includes(`-r${quiet}-`)));
+  // The backups' own records are quiet too, so the checkpoint may end after the last put.
+  await until(async () => checkpointedRevision(directory) >= quiet);
   await server.compact({ revision: quiet, physical: true });
   t.equal((await list()).segments().at(-1)?.lastRevision, before, "Leases and Events cause no segment");
   await cluster.stop(name);

@@ -138,9 +138,13 @@ export class LocalCluster {
   }
 }
 
-/** Polls until the condition holds. */
+/** Polls until the condition holds. The bound lets a failed test name its condition and end its process. */
 export async function until(holds: () => Promise<boolean>): Promise<void> {
-  while (!(await holds())) await nextPoll();
+  const endMs = performance.now() + 90_000;
+  while (!(await holds())) {
+    if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds.toString()}`);
+    await nextPoll();
+  }
 }
 
 /** Waits between two polls, so that the members can make progress. */
