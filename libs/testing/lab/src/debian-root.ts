@@ -18,7 +18,7 @@ export interface RootRequest {
 export function debianRoot({ suite, packages }: RootRequest): Promise<string> {
   const mirror = process.env["TRIARCH_DEBIAN_MIRROR"] ?? "http://deb.debian.org/debian";
   const build = `mmdebstrap --mode=root --variant=apt --dpkgopt=force-unsafe-io \
-    --aptopt='Acquire::Check-Valid-Until "false"' --include="$1" "$2" "$ROOT" "$3"`;
+    --aptopt='Acquire::Check-Valid-Until "false"' \${1:+"--include=$1"} "$2" "$ROOT" "$3"`;
   return cached(`${suite}-${keyOf(packages.join())}`, build, [packages.join(), suite, mirror]);
 }
 
