@@ -53,3 +53,15 @@ t.test("a pod is stopped for nothing", async (t) => {
   t.ok(find("", "stopped", hung));
   t.notOk(find("tolerates=10s", "stopped", hung));
 });
+
+t.test("the servers of a rebuild are no nodes that an agent reaches", async (t) => {
+  const server = (name: string, ...causes: Cause[]) => ({ ...node(name, [], ...causes), isServer: true });
+  const lost = server("old", { kind: "power-cut" });
+  const find = (step: string, ...others: HostRecord[]) =>
+    needlessStop(round(`\n${step}`, node("a", first("killed")), lost, server("new"), ...others));
+  for (const step of ["rebuild", "rebuild-at-once"]) {
+    t.notOk(find(step), `${step}: it reaches one of two`);
+    t.ok(find(step, node("b", [])), `${step}: it reaches two of three`);
+  }
+  t.ok(find("drain"), "any other server counts");
+});

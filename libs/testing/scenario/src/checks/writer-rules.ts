@@ -31,8 +31,10 @@ export interface RoundRecord {
   readonly startMsMax: number;
 }
 
+/** They destroy every server, and restore the cluster on new machines. */
+export const rebuildingSteps = ["rebuild", "rebuild-at-once"];
 /** They bring back pods of the past, or have the operator delete a Node. */
-const rewindingSteps = ["restore", "recover", "rebuild", "remove", "revert"];
+const rewindingSteps = ["restore", "recover", ...rebuildingSteps, "remove", "revert"];
 const deletingSteps = [...rewindingSteps, "drain", "rollout", "maintenance", "passing-agent"];
 /** The lab's steps take machines down without a record of the trouble. */
 const unrecordedSteps = ["reboot", "lost-address"];
@@ -80,12 +82,16 @@ export function needlessStop(round: RoundRecord): string | undefined {
 }
 
 /** It has reached neither the API nor most nodes. */
-function mayLoseLease({ hosts }: RoundRecord, host: HostRecord): boolean {
+function mayLoseLease(round: RoundRecord, host: HostRecord): boolean {
   if (host.isExcluded || isCutOff(host)) return true;
+  const { hosts } = round;
   const isDown = (other: HostRecord): boolean => isCutOff(other) || has(other, "killed");
   const reaches = (other: HostRecord): boolean =>
     !isDown(other) && !filters(other, ports.guard, "in") && !filters(host, ports.guard, "out");
-  const nodes = hosts.filter(({ isNode }) => isNode);
+  // Until the operator reconnects it, an agent knows only the servers that were destroyed.
+  const isUnknown = (other: HostRecord): boolean =>
+    hasStep(round, rebuildingSteps) && !host.isServer && other.isServer && !isDown(other);
+  const nodes = hosts.filter((other) => other.isNode && !isUnknown(other));
   const reached = nodes.filter((other) => other === host || reaches(other));
   const mayLackApi =
     lacksApi(host) || hosts.some((other) => other.isServer && (isDown(other) || has(other, "stopped")));
