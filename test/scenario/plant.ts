@@ -10,7 +10,8 @@ import type { PlantedFault } from "./planted-faults.ts";
 
 export const timeout = 1_200_000;
 const seedsMax = 10_000;
-const forPackages = ["apps", "deploy", "LICENSE", "package-lock.json", "tsconfig.json", "tsconfig.base.json"];
+/** The lab builds the package from the copy, and installs it with the commands of the guides. */
+const forLab = ["apps", "deploy", "docs", "LICENSE", "package-lock.json", "tsconfig.json", "tsconfig.base.json"];
 
 function* matchingSeeds({ rounds, scenario }: PlantedFault): Generator<number> {
   for (let seed = 1; seed <= seedsMax; seed++) {
@@ -26,7 +27,7 @@ export function isSelected({ name }: PlantedFault): boolean {
 
 /** The first scenario that fails must have the fault's finding. */
 export async function expectFound(t: Test, fault: PlantedFault, flag: "--real" | "--no-shrink", attemptsMax: number) {
-  const workspace = await Workspace.copyOf(top, forPackages);
+  const workspace = await Workspace.copyOf(top, forLab);
   t.teardown(() => workspace.remove());
   for (const seed of matchingSeeds(fault).take(attemptsMax)) {
     // From a file, so that the lab adds nothing to the scenario that has matched.
