@@ -1,6 +1,6 @@
 // Puts one pinned program or file into the cache. `.NAME.pin` records its source.
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
 import { condaPrograms } from "@triarch/test-support";
@@ -37,11 +37,10 @@ async function produce(source: Source, scratch: string, output: string): Promise
       return copyFromModule(join(await downloadModule(source.module, scratch), source.path), output);
     case "image":
       return copyFromImage(source.image, source.path, output);
-    case "output": {
-      const programs = await condaPrograms(source.conda);
-      if (programs === undefined) throw new Error("micromamba is not on PATH: install it");
-      return writeFile(output, await runCommand(join(programs, source.program), source.args));
-    }
+    case "conda":
+      return copyFile(await condaProgram(source.conda, source.program), output);
+    case "output":
+      return writeFile(output, await runCommand(await condaProgram(source.conda, source.program), source.args));
     case "download": {
       const response = await fetch(source.url, { signal: AbortSignal.timeout(timeoutMs) });
       const content = await response.bytes();
@@ -53,6 +52,12 @@ async function produce(source: Source, scratch: string, output: string): Promise
         timeoutMs,
       });
   }
+}
+
+async function condaProgram(spec: string, name: string): Promise<string> {
+  const programs = await condaPrograms(spec);
+  if (programs === undefined) throw new Error("micromamba is not on PATH: install it");
+  return join(programs, name);
 }
 
 async function copyFromImage(image: string, path: string, output: string): Promise<void> {

@@ -16,6 +16,8 @@ export type Source =
   | GoProgram
   | { readonly kind: "module-file"; readonly module: string; readonly path: string }
   | { readonly kind: "image"; readonly image: string; readonly path: string }
+  /** A statically linked program of a conda-forge package. */
+  | { readonly kind: "conda"; readonly conda: string; readonly program: string }
   /** What a program of a conda-forge package prints. */
   | { readonly kind: "output"; readonly conda: string; readonly program: string; readonly args: readonly string[] }
   | { readonly kind: "download"; readonly url: string }
@@ -31,8 +33,8 @@ const velero = "github.com/vmware-tanzu/velero@v1.18.3";
 const veleroAws = "github.com/vmware-tanzu/velero-plugin-for-aws@v1.14.3";
 const flannel = "github.com/flannel-io/flannel@v0.28.11";
 const kyverno = "github.com/kyverno/kyverno@v1.19.1";
-const argoCdVersion = "v3.5.1";
-const argoCd = `github.com/argoproj/argo-cd/v3@${argoCdVersion}`;
+const argoCdVersion = "3.4.3";
+const argoCd = `github.com/argoproj/argo-cd/v3@v${argoCdVersion}`;
 const certManagerVersion = "v1.21.1";
 
 /** Its programs are not published as Go modules. */
@@ -101,7 +103,7 @@ export const pins: Readonly<Record<string, Source>> = {
   "kyverno-reports-controller": go(kyverno, "cmd/reports-controller"),
   "kyverno.yaml": moduleFile(kyverno, "config/install-latest-testing.yaml"),
   // Its module needs the unpublished gitops-engine of its repository.
-  argocd: { kind: "image", image: `quay.io/argoproj/argocd:${argoCdVersion}`, path: "/usr/local/bin/argocd" },
+  argocd: { kind: "conda", conda: `argocd-cli=${argoCdVersion}`, program: "argocd" },
   "argocd-git-verify": moduleFile(argoCd, "hack/git-verify-wrapper.sh"),
   "argocd.yaml": moduleFile(argoCd, "manifests/core-install.yaml"),
 
