@@ -21,6 +21,9 @@ const mountScript = `
     mkdir $tree $tree.work
     mount -t overlay -o "lowerdir=/$tree,upperdir=$PWD/$tree,workdir=$PWD/$tree.work" overlay /$tree
   done
+  # A network that this machine has configured, such as podman's, would make the nodes Ready without a provider.
+  mkdir -p /etc/cni/net.d
+  mount -t tmpfs tmpfs /etc/cni/net.d
   mkdir lib log
   mount --bind lib /var/lib
   mount --bind log /var/log
