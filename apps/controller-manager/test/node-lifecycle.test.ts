@@ -2,7 +2,8 @@
 import t from "tap";
 import { microTimeText, type Lease, type Node, type Pod } from "@triarch/apimachinery";
 import type { Timer } from "@triarch/base";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
+import { intercept } from "./support/intercept.ts";
 import { withVirtualCluster, type VirtualCluster } from "./support/virtual-cluster.ts";
 
 const graceMs = 2_000;
@@ -93,4 +94,75 @@ t.test("a node stops reporting and recovers", (t) =>
     t.equal(ready(back), "True");
     beating.cancel();
   }),
+);
+
+/** @returns the nodes that have been Unknown from now on, with the time at which each first was */
+function followUnknown({ informers, time }: VirtualCluster): ReadonlyMap<string, number> {
+  const unknown = new Map<string, number>();
+  informers.get<Node>(resourceRefs.nodes).onChange(({ object }) => {
+    const name = object.metadata?.name ?? "";
+    if (ready(object) === "Unknown" && !unknown.has(name)) unknown.set(name, time.monotonicMs());
+  });
+  return unknown;
+}
+
+const outages = [
+  { name: "outlasts the grace period, and the controller is back first", outageMs: graceMs * 1.5, first: [] },
+  { name: "ends just within the grace period, and one node is back first", outageMs: graceMs * 0.6, first: ["n1"] },
+];
+for (const { name, outageMs, first } of outages) {
+  let outage = Promise.resolve();
+  const wrapClient = (client: KubeClient) => intercept(client, (send) => outage.then(send));
+  t.test(`an outage of the API ${name}`, (t) =>
+    withVirtualCluster({ nodeMonitorGracePeriodMs: graceMs, wrapClient }, async (cluster) => {
+      const { time } = cluster;
+      const alive = new Set(["n1", "n2", "n3"]);
+      const beating = await beat(cluster, alive);
+      await time.sleep(graceMs);
+      const unknown = followUnknown(cluster);
+
+      alive.clear();
+      cluster.silentNodes.add("n3");
+      outage = time.sleep(outageMs);
+      await outage;
+      const returnedAtMs = time.monotonicMs();
+      for (const node of first) alive.add(node);
+      await time.sleep(graceMs / 2);
+      alive.add("n1").add("n2");
+      await time.sleep(graceMs * 2);
+
+      t.same([...unknown.keys()], ["n3"], "only the node that stays away is lost");
+      t.ok((unknown.get("n3") ?? Infinity) - returnedAtMs <= graceMs + beatMs, "a grace period after the return");
+      beating.cancel();
+    }),
+  );
+}
+
+/** Only a Lease that is no node's changes, as the leading controller manager's does. */
+const withOnlyLeader = (periodMs: number, use: (lostAfterMs: readonly number[]) => void) =>
+  withVirtualCluster({ nodeMonitorGracePeriodMs: graceMs }, async (cluster) => {
+    const { client, time } = cluster;
+    const alive = new Set(["n1", "n2", "n3"]);
+    const beating = await beat(cluster, alive);
+    const key = { namespace: "kube-system", name: "leader" };
+    await client.create<Lease>(resourceRefs.leases, { metadata: key });
+    await time.sleep(graceMs);
+    const unknown = followUnknown(cluster);
+    const sinceMs = time.monotonicMs();
+    beating.cancel();
+    for (const node of alive) cluster.silentNodes.add(node);
+    while (time.monotonicMs() - sinceMs < graceMs * 3) {
+      const spec = { renewTime: microTimeText(time.nowMs()) };
+      await client.patch(resourceRefs.leases, key, { spec }, { type: "merge" });
+      await time.sleep(periodMs);
+    }
+    use([...unknown.values()].map((atMs) => atMs - sinceMs));
+  });
+
+t.test("nodes that all fall silent while the API works get one grace period", (t) =>
+  withOnlyLeader(beatMs, (lostAfterMs) => t.equal(lostAfterMs.filter((ms) => ms <= graceMs).length, 3)),
+);
+
+t.test("writes so rare that each pause looks like an outage delay the verdict only once", (t) =>
+  withOnlyLeader(graceMs * 0.6, (lostAfterMs) => t.equal(lostAfterMs.filter((ms) => ms <= graceMs * 2).length, 3)),
 );

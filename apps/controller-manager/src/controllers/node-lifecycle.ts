@@ -23,6 +23,7 @@ import {
   type ControllerContext,
 } from "../controller.ts";
 import { knockTarget } from "../failover/node-silence.ts";
+import { ApiOutages } from "../toolkit/api-outages.ts";
 import { ignore } from "../toolkit/errors.ts";
 import { markNotReady } from "../toolkit/pod-readiness.ts";
 
@@ -39,6 +40,8 @@ interface Heartbeat {
   readonly text: string;
   /** Measured by the local clock, because the nodes' clocks may be skewed. */
   readonly atMs: number;
+  /** The end of an outage of the API that restarted the grace period. */
+  readonly restartedAtMs?: number;
 }
 
 /** Marks nodes without a heartbeat Unknown, and taints unhealthy nodes at a limited rate per zone. */
@@ -49,6 +52,8 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
   const pods = informers.get<Pod>(resourceRefs.pods);
   const recorder = context.recorder("node-controller");
   const heartbeats = new Map<string, Heartbeat>();
+  // While the API works, some Lease changes every few seconds, if only the leading controller manager's own.
+  const apiOutages = new ApiOutages(clock, options.nodeMonitorGracePeriodMs / 2);
   /** Nodes that were ready at their last reconcile. */
   const wasReady = new Set<string>();
   const lastEvictionMs = new Map<string, number>();
@@ -68,7 +73,8 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
       return;
     }
     const nowMs = clock.monotonicMs();
-    const silentMs = nowMs - heartbeat(name, node, nowMs);
+    const last = heartbeat(name, node, nowMs);
+    const silentMs = nowMs - (last.restartedAtMs ?? last.atMs);
     const health = planNodeHealth(node, silentMs, { graceMs: options.nodeMonitorGracePeriodMs }, nowOf(clock));
     if (health.kind === "silent") {
       const cachedRenewTime = leases.lister.get(`${leaseNamespace}/${name}`)?.spec?.renewTime;
@@ -77,7 +83,13 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
         .get<Lease>(resourceRefs.leases, { namespace: leaseNamespace, name })
         .catch(ignore(404));
       const renewTime = lease?.spec?.renewTime;
+      apiOutages.noteWorking();
       if (renewTime !== cachedRenewTime) return resyncMs;
+      // No node can report during an outage. One restart is the limit, so that a lost node is always noticed.
+      if (last.restartedAtMs === undefined && apiOutages.lastEndMs > last.atMs) {
+        heartbeats.set(name, { ...last, restartedAtMs: apiOutages.lastEndMs });
+        return reconcile(name);
+      }
       logger.warn({ node: name, silentMs: Math.round(silentMs) }, "node stopped sending heartbeats");
       const next = { ...node, status: { ...node.status, conditions: health.conditions } };
       await client.update<Node>(resourceRefs.nodes, next, { subresource: "status" });
@@ -88,17 +100,14 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
     return Math.min(resyncMs, waitMs, health.againAfterMs);
   }
 
-  /** @returns when the node's last heartbeat was observed */
-  function heartbeat(name: string, node: Node, nowMs: number): number {
+  function heartbeat(name: string, node: Node, nowMs: number): Heartbeat {
     const lease = leases.lister.get(`${leaseNamespace}/${name}`);
     const ready = node.status?.conditions?.find((condition) => condition.type === "Ready");
     const text = stableJson([lease?.spec?.renewTime, ready?.lastHeartbeatTime]);
     const known = heartbeats.get(name);
-    if (known === undefined || known.text !== text) {
-      heartbeats.set(name, { text, atMs: nowMs });
-      return nowMs;
-    }
-    return known.atMs;
+    const last = known?.text === text ? known : { text, atMs: nowMs };
+    heartbeats.set(name, last);
+    return last;
   }
 
   /** The pods of a silent node are marked not ready. A kubelet that reports NotReady still maintains their status. */
@@ -163,8 +172,12 @@ export function nodeLifecycleController(context: ControllerContext): Controller 
   }
 
   const controller = queueController(context, "node-lifecycle", { concurrency: 8, reconcile });
-  nodes.onChange((event) => controller.queue.add(event.object.metadata?.name ?? ""));
+  nodes.onChange((event) => {
+    apiOutages.noteWorking();
+    controller.queue.add(event.object.metadata?.name ?? "");
+  });
   leases.onChange((event) => {
+    apiOutages.noteWorking();
     const { namespace, name = "" } = event.object.metadata ?? {};
     if (namespace === leaseNamespace && event.type !== "deleted") controller.queue.add(name);
   });
