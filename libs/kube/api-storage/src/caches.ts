@@ -1,20 +1,14 @@
 // Holds the dependencies of all storage operations, and one lazily started watch cache per storage prefix.
 import { StoreError, type StoreClient, type StoreKeyValue } from "@triarch/etcd-server/internal";
 import { assertDefined, type Clock } from "@triarch/base";
+import { DecodedObjects } from "./decoded-objects.ts";
 import { StorageError } from "./errors.ts";
 import { eventRingLimits, type EventRingLimits } from "./event-ring.ts";
 import { KeptMessages } from "./kept-messages.ts";
 import { objectKey, storeKey } from "./keys.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { withLeader } from "./store-failures.ts";
-import {
-  DecodedObjects,
-  ResourceForm,
-  type FieldsOf,
-  type MessageOf,
-  type StoredObject,
-  type TransformerOf,
-} from "./stored-object.ts";
+import { ResourceForm, type FieldsOf, type MessageOf, type StoredObject, type TransformerOf } from "./stored-object.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { Timers } from "./timers.ts";
 import type { LoadProgress, ObjectKey, StoredResource } from "./types.ts";
@@ -46,7 +40,7 @@ export class Caches {
   readonly #closing = new AbortController();
   readonly #barrier: ReadBarrier;
   readonly #decoded = new DecodedObjects();
-  readonly #messages = new KeptMessages();
+  readonly #messages = new KeptMessages({ liveBytes: () => this.#liveBytes() });
   readonly #byPrefix = new Map<string, WatchCache>();
   readonly #required = new Set<WatchCache>();
   /** Caches that are closing because their definition was deleted or its selectable fields changed. */
@@ -110,9 +104,14 @@ export class Caches {
       indexedFields: this.#parts.indexedFields(resource),
       onTrouble: (_, failure) => this.#parts.onTrouble(resource, failure),
       onLoading: (progress) => this.#parts.onLoading(resource, progress),
+      onTrimmed: () => this.#messages.trim(),
     });
     this.#byPrefix.set(resource.storagePrefix, cache);
     return cache;
+  }
+
+  #liveBytes(): number {
+    return this.#byPrefix.values().reduce((sum, cache) => sum + cache.sizeBytes, 0);
   }
 
   /** Returns the cache of a resource if it has been created. */

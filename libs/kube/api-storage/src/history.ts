@@ -47,6 +47,7 @@ export function readHistory(
       onEvents: (batch) => {
         for (const event of batch) {
           if (event.row.modRevision > range.upTo) return finish(events);
+          if (lacksPrevious(event)) return finish("gone");
           add(event);
         }
         if (events.length > range.eventsMax || sizeBytes > range.bytesMax) finish("gone");
@@ -58,6 +59,11 @@ export function readHistory(
     });
     signal.addEventListener("abort", abort, { once: true });
   });
+}
+
+/** The store has a change at its compaction's revision, but not the state before it. */
+function lacksPrevious({ kind, row, previous }: StoreEvent): boolean {
+  return previous === undefined && (kind === "delete" || row.createRevision !== row.modRevision);
 }
 
 /**

@@ -1,9 +1,11 @@
 // Caches the protobuf messages of objects across all resources, in order of creation. They are packed into blocks of
-// one size, because freeing thousands of small arrays would fragment the process's memory. Above `keptMessageBytesMax`,
-// the oldest block is evicted, and its messages are encoded again on demand.
+// one size, because freeing thousands of small arrays would fragment the process's memory. Superseded versions
+// stay in their blocks, so the bound follows the size of the current objects. Above it, the oldest block is evicted, and
+// its messages are encoded again on demand.
 
 const keptMessageBytesMax = 64 * 1024 * 1024;
-const blockBytes = 256 * 1024;
+const keptMessageBytesMin = 2 * 1024 * 1024;
+const defaultBlockBytes = 256 * 1024;
 
 /** The object holds this handle, so that the cache keeps no object alive. */
 export interface KeptMessage {
@@ -18,14 +20,17 @@ interface Block {
 }
 
 export class KeptMessages {
+  readonly #liveBytes: () => number;
   readonly #bytesMax: number;
   readonly #blockBytes: number;
   readonly #blocks: Block[] = [];
   #sizeBytes = 0;
 
-  constructor(limits: { readonly bytesMax: number; readonly blockBytes: number } = limitsOfServers) {
-    this.#bytesMax = limits.bytesMax;
-    this.#blockBytes = limits.blockBytes;
+  /** @param options.liveBytes the size of all current objects as JSON */
+  constructor(options: { readonly liveBytes: () => number; readonly bytesMax?: number; readonly blockBytes?: number }) {
+    this.#liveBytes = options.liveBytes;
+    this.#bytesMax = options.bytesMax ?? keptMessageBytesMax;
+    this.#blockBytes = options.blockBytes ?? defaultBlockBytes;
   }
 
   /** The total size of all blocks. It is at most `bytesMax`, or the size of a single larger block. */
@@ -44,12 +49,19 @@ export class KeptMessages {
     return kept;
   }
 
+  /** Evicts what exceeds the bound, which is lower after objects have been deleted. */
+  trim(): void {
+    if (this.#sizeBytes <= Math.min(keptMessageBytesMin, this.#bytesMax)) return;
+    const bytesMax = Math.min(Math.max(2 * this.#liveBytes(), keptMessageBytesMin), this.#bytesMax);
+    while (this.#sizeBytes > bytesMax && this.#blocks.length > 0) this.#evictOldest();
+  }
+
   #blockFor(sizeBytes: number): Block {
     const last = this.#blocks.at(-1);
     if (last !== undefined && last.usedBytes + sizeBytes <= last.memory.length) return last;
     const memory = new Uint8Array(Math.max(this.#blockBytes, sizeBytes));
     this.#sizeBytes += memory.length;
-    while (this.#sizeBytes > this.#bytesMax && this.#blocks.length > 0) this.#evictOldest();
+    this.trim();
     const block: Block = { memory, usedBytes: 0, messages: [] };
     this.#blocks.push(block);
     return block;
@@ -62,5 +74,3 @@ export class KeptMessages {
     for (const message of oldest.messages) message.bytes = undefined;
   }
 }
-
-const limitsOfServers = { bytesMax: keptMessageBytesMax, blockBytes };

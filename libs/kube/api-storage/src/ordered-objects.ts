@@ -14,11 +14,16 @@ export class OrderedObjects {
   readonly #buckets: Bucket[] = [];
   readonly #byNamespace = new Map<string, Bucket>();
   #count = 0;
+  #sizeBytes = 0;
   /** The last list, until the next change. Without it, each page of a paginated list would copy the whole resource. */
   #listed: { readonly namespace: string; readonly objects: readonly StoredObject[] } | undefined;
 
   get count(): number {
     return this.#count;
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   get({ namespace, name }: ObjectKey): StoredObject | undefined {
@@ -31,6 +36,8 @@ export class OrderedObjects {
     const previous = objects.set(object.name, object);
     this.#listed = undefined;
     if (previous === undefined) this.#count += 1;
+    this.#sizeBytes += object.rowBytes - (previous?.rowBytes ?? 0);
+    object.isCurrent = true;
     return previous;
   }
 
@@ -41,8 +48,14 @@ export class OrderedObjects {
     if (bucket === undefined || removed === undefined) return undefined;
     this.#listed = undefined;
     this.#count -= 1;
+    this.#sizeBytes -= removed.rowBytes;
     if (bucket.objects.size === 0) this.#removeBucket(bucket);
     return removed;
+  }
+
+  /** Call it when the objects are no longer a watch cache's state. */
+  retire(): void {
+    for (const object of this.#copy("")) object.retire();
   }
 
   /** Returns a copy in key order, which callers share. An empty `namespace` selects all namespaces. */

@@ -1,8 +1,9 @@
 // One version of an object in the cache. It holds the bytes for clients, and its labels and selector fields once they
-// have been needed. Decoded objects are large, so only the latest `decodedObjectsMax` are kept.
+// have been needed. Decoded objects are large, so `DecodedObjects` bounds them.
 import { utf8, utf8Text } from "@triarch/base";
 import { KmsError, type Transformer } from "@triarch/encryption";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
+import type { DecodedObjects } from "./decoded-objects.ts";
 import { StorageError } from "./errors.ts";
 import {
   apiVersionOf,
@@ -29,11 +30,6 @@ export type MessageOf = (resource: StoredResource, json: Uint8Array) => Uint8Arr
 
 /** Selects how a resource is encrypted at rest. */
 export type TransformerOf = (resource: StoredResource) => Transformer;
-
-/** The most decoded objects that are kept across all resources. An evicted one is decoded again on demand. */
-const decodedObjectsMax = 4_096;
-/** The same bound for the total size of their JSON. */
-export const decodedBytesMax = 16 * 1024 * 1024;
 
 /** The most label sets that are interned per resource. At the limit the table is cleared; objects keep their labels. */
 const sharedLabelsMax = 4_096;
@@ -90,9 +86,9 @@ export class ResourceForm {
     }
   }
 
-  convert(key: ObjectKey, { value }: ForeignValue, revision: number): EncodedBytes | StorageError {
+  convert(key: ObjectKey, { bytes }: ForeignValue, revision: number): EncodedBytes | StorageError {
     try {
-      return this.#readStored(value, revision);
+      return this.#readStored(bytes, revision);
     } catch (error) {
       return this.#corrupt(key, error);
     }
@@ -151,6 +147,10 @@ export class ResourceForm {
     }
   }
 
+  forgetDecoded(holder: StoredObject): void {
+    this.#decoded.remove(holder);
+  }
+
   messageOf(key: ObjectKey, { bytes }: EncodedBytes): KeptMessage & { readonly bytes: Uint8Array } {
     try {
       return this.#messages.keep(this.#messageOf(this.resource, bytes));
@@ -189,10 +189,10 @@ export class ResourceForm {
 
 /** A row that has not been converted yet. It keeps its whole page of rows in memory, which is cheaper than a copy of each. */
 class ForeignValue {
-  readonly value: Uint8Array;
+  readonly bytes: Uint8Array;
 
-  constructor(value: Uint8Array) {
-    this.value = value;
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
   }
 }
 
@@ -200,6 +200,10 @@ export class StoredObject implements EncodedObject {
   readonly namespace: string;
   readonly name: string;
   readonly modRevision: number;
+  /** About `sizeBytes`, but known without converting a row in another form. */
+  readonly rowBytes: number;
+  /** Whether this is the current version in a watch cache. `OrderedObjects` sets it. */
+  isCurrent = false;
   readonly #form: ResourceForm;
   #content: EncodedBytes | ForeignValue | StorageError;
   #decoded: JsonObject | undefined;
@@ -218,6 +222,7 @@ export class StoredObject implements EncodedObject {
     this.namespace = key.namespace;
     this.name = key.name;
     this.modRevision = modRevision;
+    this.rowBytes = content instanceof StorageError ? 0 : content.bytes.length;
     this.#content = content;
   }
 
@@ -286,7 +291,6 @@ export class StoredObject implements EncodedObject {
     } catch {
       // The error is thrown again when a caller requests them.
     }
-    this.#decoded = undefined;
   }
 
   /** Returns the same state with another revision, as a delete reports it. */
@@ -297,6 +301,12 @@ export class StoredObject implements EncodedObject {
     object.#labels = this.#labels;
     object.#fields = this.#fields;
     return object;
+  }
+
+  /** Call it when the version has left its watch cache. */
+  retire(): void {
+    this.isCurrent = false;
+    if (this.#decoded !== undefined) this.#form.forgetDecoded(this);
   }
 
   dropDecoded(): void {
@@ -310,34 +320,6 @@ export class StoredObject implements EncodedObject {
   #bytes(): EncodedBytes {
     if (this.#encoded instanceof StorageError) throw this.#encoded;
     return this.#encoded;
-  }
-}
-
-/** A ring of decoded objects that evicts the oldest. */
-export class DecodedObjects {
-  readonly #ring: (StoredObject | undefined)[];
-  #oldest = 0;
-  #count = 0;
-  #sizeBytes = 0;
-
-  constructor(objectsMax = decodedObjectsMax) {
-    this.#ring = new Array<StoredObject | undefined>(objectsMax).fill(undefined);
-  }
-
-  add(object: StoredObject): void {
-    this.#sizeBytes += object.sizeBytes;
-    while (this.#count === this.#ring.length || (this.#count > 0 && this.#sizeBytes > decodedBytesMax)) this.#forget();
-    this.#ring[(this.#oldest + this.#count) % this.#ring.length] = object;
-    this.#count += 1;
-  }
-
-  #forget(): void {
-    const oldest = this.#ring[this.#oldest];
-    oldest?.dropDecoded();
-    this.#sizeBytes -= oldest?.sizeBytes ?? 0;
-    this.#ring[this.#oldest] = undefined;
-    this.#oldest = (this.#oldest + 1) % this.#ring.length;
-    this.#count -= 1;
   }
 }
 

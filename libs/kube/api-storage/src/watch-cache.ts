@@ -22,7 +22,7 @@ import type { LoadProgress, ObjectKey } from "./types.ts";
 import { bookmarkEvent, EventViews, type CacheEvent } from "./watch-events.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** How often watchers that allow bookmarks get one with the cache's revision. */
+/** How often watchers that allow bookmarks get one with the cache's revision, and an idle ring is trimmed. */
 const bookmarkPeriodMs = 30_000;
 /** A load that takes longer reports its progress this often. */
 const loadReportPeriodMs = 3_000;
@@ -44,6 +44,8 @@ export interface WatchCacheParts {
   /** Called when loading or watching has failed and will be retried. */
   readonly onTrouble: (form: ResourceForm, failure: string) => void;
   readonly onLoading: (progress: LoadProgress) => void;
+  /** Called periodically, so that what the caches share can shrink with them. */
+  readonly onTrimmed: () => void;
 }
 
 export class WatchCache {
@@ -86,6 +88,11 @@ export class WatchCache {
 
   get count(): number {
     return this.#objects.count;
+  }
+
+  /** The size of the current objects. */
+  get sizeBytes(): number {
+    return this.#objects.sizeBytes;
   }
 
   get watcherCount(): number {
@@ -192,6 +199,7 @@ export class WatchCache {
     this.#cancelBookmarks?.();
     this.#waiters.giveUp();
     for (const watch of this.#watchers.all()) watch.end({ kind: "closed" });
+    this.#objects.retire();
     await this.#running;
   }
 
@@ -240,6 +248,7 @@ export class WatchCache {
     if (reportedMs > startedMs) onLoading({ count: objects.count, elapsedMs, isDone: true });
     for (const watch of this.#watchers.all())
       watch.end({ kind: "failed", error: tooOld(watch.lastRevision, revision) });
+    this.#objects.retire();
     this.#objects = objects;
     this.#ring = new EventRing(revision, this.#parts.ringLimits);
     this.#advance(revision);
@@ -253,6 +262,8 @@ export class WatchCache {
         resolve(undefined);
       };
       const watch = this.#parts.store.watch(keyPrefix(this.form.resource), this.#revision + 1, {
+        // The cache has each object's previous state.
+        omitsPrevious: true,
         onEvents: (events) => this.#take(events),
         onProgress: (revision) => this.#advance(revision),
         onEnd: (failure) => {
@@ -279,7 +290,9 @@ export class WatchCache {
       else this.#objects.set(change.current);
       this.#ring.push(change);
       this.#offer(change, touched);
+      change.previous?.retire();
     }
+    this.#ring.trim(atMs, this.#objects.sizeBytes);
     this.#advance(revision);
     for (const watch of touched) watch.flush();
   }
@@ -308,16 +321,18 @@ export class WatchCache {
   }
 
   async #extend(revision: number): Promise<void> {
+    const atMs = this.#parts.clock.monotonicMs();
+    this.#ring.hold(atMs);
     const upTo = this.#ring.floor;
     const eventsMax = this.#parts.ringLimits.eventsMax - this.#ring.length;
     const { bytesMax } = this.#parts.ringLimits;
-    const range = { after: revision, upTo, eventsMax, bytesMax, atMs: this.#parts.clock.monotonicMs() };
+    const range = { after: this.#ring.unchangedUntil(revision), upTo, eventsMax, bytesMax, atMs };
     const older = await readHistory(this.#parts.store, this.form, range, this.#closing.signal);
     // A retry may succeed if the store's watch broke, or if new changes evicted old ones meanwhile.
     if (older === "broken" || (older !== "gone" && this.#ring.floor !== upTo)) return;
     if (older === "gone" || !this.#ring.extendBack(revision, older)) {
       this.#unreachable = Math.max(this.#unreachable, revision);
-    }
+    } else this.#ring.hold(this.#parts.clock.monotonicMs());
   }
 
   #scheduleBookmarks(): void {
@@ -326,6 +341,8 @@ export class WatchCache {
         this.bookmark(watch);
         watch.flush();
       }
+      this.#ring.trim(this.#parts.clock.monotonicMs(), this.#objects.sizeBytes);
+      this.#parts.onTrimmed();
       this.#scheduleBookmarks();
     });
   }

@@ -2,7 +2,8 @@
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { KeptMessages } from "../src/kept-messages.ts";
-import { DecodedObjects, ResourceForm } from "../src/stored-object.ts";
+import { DecodedObjects } from "../src/decoded-objects.ts";
+import { ResourceForm } from "../src/stored-object.ts";
 
 const resource = {
   group: "",
@@ -15,7 +16,7 @@ const resource = {
 
 t.test("a message is encoded once, and again after eviction", async (t) => {
   let made = 0;
-  const messages = new KeptMessages({ bytesMax: 25, blockBytes: 10 });
+  const messages = new KeptMessages({ liveBytes: () => 0, bytesMax: 25, blockBytes: 10 });
   const form = new ResourceForm(resource, {
     decodeForeign: undefined,
     fieldsOf: () => ({}),
@@ -38,7 +39,7 @@ t.test("a message is encoded once, and again after eviction", async (t) => {
 });
 
 t.test("the cache stays within its limit", async (t) => {
-  const messages = new KeptMessages({ bytesMax: 1_000, blockBytes: 100 });
+  const messages = new KeptMessages({ liveBytes: () => 0, bytesMax: 1_000, blockBytes: 100 });
   const kept = Array.from({ length: 10_000 }, (_, at) => messages.keep(new Uint8Array(at % 90).fill(at)));
   t.equal(messages.sizeBytes, 1_000);
   const left = kept.filter(({ bytes }) => bytes !== undefined);

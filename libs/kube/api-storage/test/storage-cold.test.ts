@@ -4,7 +4,7 @@ import { utf8, utf8Text } from "@triarch/base";
 import type { StoreClient } from "@triarch/etcd-server";
 import { parseMetadata, type LoadProgress } from "../src/index.ts";
 import { outlineOf } from "../src/json-members.ts";
-import { decodedBytesMax } from "../src/stored-object.ts";
+import { decodedBytesMax } from "../src/decoded-objects.ts";
 import {
   configMap,
   configMaps,
@@ -132,12 +132,21 @@ t.test("decoded objects are bounded by their size", async (t) => {
   const { resources, close } = openFixture();
   t.teardown(close);
   const data = { value: "x".repeat(2 ** 20) };
-  const create = (name: string) => resources.create(configMaps, { ...key, name }, configMap("few", name, { data }));
+  const create = async (name: string) => {
+    await resources.create(configMaps, { ...key, name }, configMap("few", name, { data }));
+    return resources.get(configMaps, { ...key, name });
+  };
   const first = await create("first");
   const decoded = first.object();
   t.ok(first.object() === decoded, "it is kept");
   for (let i = 0; i < decodedBytesMax / 2 ** 20; i++) (await create(`later${i}`)).object();
   t.ok(first.object() !== decoded, "it was dropped");
+  const uncached = (name: string) =>
+    resources.create(configMaps, { ...key, name }, configMap("few", name, { data }), { dryRun: true });
+  const passing = await uncached("passing");
+  const decodedPassing = passing.object();
+  (await uncached("next")).object();
+  t.ok(passing.object() !== decodedPassing, "a version that is in no cache goes sooner");
 });
 
 t.test("metadata and selector fields are read without the payload", (t) => {

@@ -65,6 +65,8 @@ export interface StoreEvent {
  * consistent read of an idle resource need not wait.
  */
 export interface StoreWatchHandlers {
+  /** Events then lack `previous`, which saves a read of the database for each. */
+  readonly omitsPrevious?: boolean | undefined;
   onEvents(events: readonly StoreEvent[]): void;
   onProgress(revision: number): void;
   /** The watch has ended, because its revision was compacted or the store is closing. No further call follows. */

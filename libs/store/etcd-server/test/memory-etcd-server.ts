@@ -54,7 +54,7 @@ export function memoryEtcdServer(clock: Clock): { readonly server: EtcdServer; r
         outcome.kind === "conflict" ? [{ responseRange: { kvs: rows } }] : [{ responseDeleteRange: { prevKvs: rows } }];
       return TxnResponse.create({ header: header(outcome.revision), succeeded: outcome.kind === "written", responses });
     },
-    watch: (request, sink) => watch(store, utf8Text(request.key), request.startRevision, sink),
+    watch: (request, sink) => watch(store, utf8Text(request.key), request, sink),
     readBarrier: () => store.readBarrier(),
     leaseGrant: async ({ ttl }) => ({ header: undefined, id: await store.leaseGrant(ttl), ttl, error: "" }),
     // The bridge only distinguishes a renewed lease from a missing one.
@@ -91,7 +91,7 @@ const lastRevision = new WeakMap<MemoryStore, number>();
 function watch(
   store: MemoryStore,
   key: string,
-  startRevision: number,
+  { startRevision, prevKv }: Parameters<EtcdServer["watch"]>[0],
   sink: ServerWatchSink,
 ): ReturnType<EtcdServer["watch"]> {
   const queue: (() => boolean)[] = [];
@@ -107,6 +107,7 @@ function watch(
     return true;
   };
   const inner = store.watch(key === "\0" ? "" : key, startRevision, {
+    omitsPrevious: !prevKv,
     onEvents: (events) => add(() => sink.onEvents(events.map(toEvent))),
     onProgress: (revision) => add(done(() => sink.onProgress(revision))),
     onEnd: (failure) =>

@@ -70,6 +70,23 @@ export function storeClientContract(name: string, open: () => Promise<StoreUnder
     t.equal(row?.version, 1);
   });
 
+  scenario("a watch can do without previous rows", async (t, store) => {
+    const { revision } = await store.put({ key: "/w/a", value: utf8("one"), expectedModRevision: 0 });
+    const recorder = Object.assign(new WatchRecorder(), { omitsPrevious: true });
+    const watch = store.watch("/w/", revision + 1, recorder);
+    await store.put({ key: "/w/a", value: utf8("two"), expectedModRevision: revision });
+    await store.delete({ key: "/w/a", expectedModRevision: revision + 1 });
+    await recorder.count(2);
+    watch.close();
+    t.strictSame(
+      recorder.events.map(({ kind, previous }) => [kind, previous]),
+      [
+        ["put", undefined],
+        ["delete", undefined],
+      ],
+    );
+  });
+
   scenario("lists, pages and old revisions", async (t, store) => {
     const keys = ["/l/a", "/l/b", "/l/bb", "/l/c", "/l/é", "/l/\u{1f600}", "/l/\uffee"];
     let last = 0;

@@ -81,6 +81,7 @@ class PreparedWatch implements StoreWatch {
     let isWaiting = false;
     const isLive = (): boolean => !isWaiting && watches.has(this);
     this.#inner = store.watch(prefix, startRevision, {
+      omitsPrevious: handlers.omitsPrevious,
       onEvents: (events) => {
         if (!isLive()) return;
         const preparing = plugins.prepare(events.flatMap(({ row, previous }) => [row, previous]));

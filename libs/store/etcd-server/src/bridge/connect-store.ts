@@ -108,7 +108,8 @@ class StoreConnection implements StoreClient {
     }
     const id = this.#nextId++;
     this.#watches.set(id, { handlers });
-    this.#outbox.writer.frame(frame.watch, id).text(prefix).number(startRevision);
+    const writer = this.#outbox.writer.frame(frame.watch, id).text(prefix).number(startRevision);
+    writer.byte(handlers.omitsPrevious === true ? 0 : 1);
     return {
       close: () => {
         if (this.#watches.delete(id)) this.#outbox.writer.frame(frame.unwatch, id);

@@ -107,7 +107,11 @@ export function serveStore(port: MessagePort, server: EtcdServer): ServedStore {
           server.handOverLeadership().then(() => void outbox.writer.frame(frame.done, id)),
         );
       case frame.watch:
-        return watches.open(id, reader.bytes(), reader.number());
+        return watches.open(id, {
+          prefix: reader.bytes(),
+          startRevision: reader.number(),
+          prevKv: reader.byte() === 1,
+        });
       case frame.unwatch:
         return watches.close(id);
       case frame.ack:

@@ -15,6 +15,12 @@ interface WatchProgress {
   progressRevision: number;
 }
 
+interface WatchFrame {
+  readonly prefix: Uint8Array;
+  readonly startRevision: number;
+  readonly prevKv: boolean;
+}
+
 interface ServedWatch extends WatchProgress {
   readonly watch: ServerWatch;
 }
@@ -38,9 +44,9 @@ export class ServedWatches {
     this.#window = window;
   }
 
-  open(id: number, prefix: Uint8Array, startRevision: number): void {
+  open(id: number, { prefix, startRevision, prevKv }: WatchFrame): void {
     const key = prefix.length === 0 ? new Uint8Array(1) : prefix.slice();
-    const request = { key, rangeEnd: prefixEnd(prefix), startRevision: Math.max(startRevision, 0), prevKv: true };
+    const request = { key, rangeEnd: prefixEnd(prefix), startRevision: Math.max(startRevision, 0), prevKv };
     this.#lastWatchId = id;
     try {
       const progress: WatchProgress = { sentRevision: 0, progressRevision: 0 };

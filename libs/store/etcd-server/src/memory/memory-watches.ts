@@ -55,7 +55,9 @@ export class MemoryWatches {
     for (const entry of this.#history.eventsFrom(watch.nextRevision)) {
       const matching = entry.events.filter((event) => event.row.key.startsWith(watch.prefix));
       watch.nextRevision = entry.revision + 1;
-      if (matching.length > 0) watch.handlers.onEvents(matching);
+      const { omitsPrevious = false } = watch.handlers;
+      const events = omitsPrevious ? matching.map((event) => ({ ...event, previous: undefined })) : matching;
+      if (events.length > 0) watch.handlers.onEvents(events);
       if (!this.#watches.has(watch)) return; // closed by its own handler
     }
     if (watch.nextRevision > revision + 1 || revision <= watch.progressRevision) return;
