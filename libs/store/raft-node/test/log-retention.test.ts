@@ -2,10 +2,12 @@
 import t from "tap";
 import { MemoryStorage, emptyConfState } from "@triarch/raft";
 import type { Entry } from "@triarch/raft";
+import { FakeClock } from "@triarch/time";
 import { createWal, nodeWalDisk, openWal } from "@triarch/wal";
 import type { Wal } from "@triarch/wal";
 import { defaultLimits } from "../src/limits.ts";
-import { LogRetention } from "../src/node/log-retention.ts";
+import { LogRetention, staleEntryMs } from "../src/node/log-retention.ts";
+import { replicatedIndex } from "../src/node/replicated-index.ts";
 import type { RaftNodeLimits } from "../src/types.ts";
 
 const snapshot = { index: 3, term: 1, confState: { ...emptyConfState, voters: [1n, 2n, 3n] } };
@@ -13,6 +15,7 @@ const metadata = { clusterId: 7n, memberId: 1n };
 
 class Log {
   readonly storage = new MemoryStorage();
+  readonly clock = new FakeClock();
   readonly wal: Wal;
   readonly #retention: LogRetention;
 
@@ -25,6 +28,7 @@ class Log {
       wal,
       limits: { ...defaultLimits, ...limits },
       snapshot,
+      clock: this.clock,
       onFailed: (error) => t.fail(String(error)),
     });
   }
@@ -39,6 +43,10 @@ class Log {
       await this.#retention.work(entry.index, false);
     }
     await this.#retention.idle();
+  }
+
+  releaseStale(replicated = this.storage.lastIndex()): void {
+    this.#retention.releaseStale(() => replicated);
   }
 
   get kept(): number {
@@ -76,4 +84,32 @@ t.test("entries that a restart found count, too", async (t) => {
   await log.add(11, 100_000);
   t.ok(log.kept <= 31, `${log.kept} entries of 100 kB are kept`);
   await opened.wal.close();
+});
+
+t.test("the entries of a burst leave memory once they are old and no peer misses them", async (t) => {
+  const wal = await createWal({ disk: nodeWalDisk(t.testdir({})), metadata, snapshot });
+  const log = new Log(wal, { compactEveryEntries: 10 });
+  await log.add(40, 100_000);
+  log.releaseStale();
+  t.equal(log.kept, 40, "fresh entries stay");
+  log.clock.advance(staleEntryMs + 1);
+  log.releaseStale(snapshot.index + 5);
+  t.equal(log.kept, 40, "and so do those that a peer misses");
+  log.releaseStale();
+  t.equal(log.kept, 11, "the last MiB stays");
+  await log.add(20, 100_000);
+  t.equal(log.kept, 31, "later compactions work on the shorter log");
+  await wal.close();
+});
+
+t.test("a peer that is away, or that the leader knows to lag, holds the log", async (t) => {
+  const progress = [90, 40, 90].map((match) => ({ match }));
+  const leader = { id: 1n, role: "leader", leader: 1n, commit: 90, confState: snapshot.confState, progress };
+  const follower = { ...leader, role: "follower", leader: 2n, progress: [] };
+  const indexOf = (status: object, away = 0n): number =>
+    replicatedIndex(status as never, { isConnected: (id) => id !== 1n && id !== away });
+  t.equal(indexOf(leader), 40);
+  t.equal(indexOf(follower), 90);
+  t.equal(indexOf(follower, 3n), 0);
+  t.equal(indexOf({ ...follower, leader: 0n }), 0);
 });

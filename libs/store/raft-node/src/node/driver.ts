@@ -36,6 +36,7 @@ import { QuorumContact } from "./quorum-contact.ts";
 import { openRawNode } from "./raw-node.ts";
 import { ReadRequests } from "./read-requests.ts";
 import { ReadyWork } from "./ready-work.ts";
+import { replicatedIndex } from "./replicated-index.ts";
 import { RevertGuard } from "./revert-guard.ts";
 import { Ticker } from "./ticker.ts";
 
@@ -96,7 +97,14 @@ export class Driver implements RaftNode {
     this.#raw = openRawNode(options, log, { readOnlyOption: mode, timing, limits, logger });
     this.#term = storage.initialState().hardState.term;
     this.#confState = snapshot.confState;
-    this.#retention = new LogRetention({ storage, wal, limits, snapshot, onFailed: (error) => this.#fail(error) });
+    this.#retention = new LogRetention({
+      storage,
+      wal,
+      limits,
+      snapshot,
+      clock,
+      onFailed: (error) => this.#fail(error),
+    });
     this.#applier = new Applier({
       raw: this.#raw,
       stateMachine,
@@ -397,6 +405,7 @@ export class Driver implements RaftNode {
     await this.#readyWork.run(ready, this.#term);
     const held = this.#transport.snapshotsOnTheirWay > 0 || this.#clock.monotonicMs() < this.#holdLogUntilMs;
     await this.#retention.work(this.#durableIndex(), held);
+    if (!held) this.#retention.releaseStale(() => replicatedIndex(this.#raw.status(), this.#transport));
   }
 
   #durableIndex(): number {

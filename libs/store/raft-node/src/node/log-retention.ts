@@ -2,20 +2,25 @@
  * Decides how much of the log to keep. Entries that the state machine has made durable are needed only by lagging
  * peers, so the last `catchUpEntries` (at most `catchUpBytesMax`) stay in memory and on disk. During a snapshot
  * transfer and for some time afterwards, up to `heldLogBytesMax` is kept, because the receiver resumes from the
- * snapshot's index.
+ * snapshot's index. Entries that are old and that no peer is missing leave memory earlier.
  */
-import { assertDefined, emptyBytes } from "@triarch/base";
+import { assertDefined, emptyBytes, type Clock } from "@triarch/base";
 import { entriesSizeBytes } from "@triarch/raft";
 import type { ConfState, Entry, MemoryStorage } from "@triarch/raft";
 import type { Wal, WalSnapshot } from "@triarch/wal/internal";
 import type { RaftNodeLimits } from "../types.ts";
 
 const sampleBytes = 64 * 1024;
+/** A follower cannot see how far another has come, and relies on it to catch up within this time. */
+export const staleEntryMs = 60_000;
+/** This much of the log's end stays in memory at any age. */
+export const keptLogBytesMin = 1024 * 1024;
 
 export class LogRetention {
   readonly #storage: MemoryStorage;
   readonly #wal: Wal;
   readonly #limits: RaftNodeLimits;
+  readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
   #purging: Promise<void> | undefined;
   /** Configurations with the index at which each took effect. The first is the snapshot's configuration. */
@@ -24,18 +29,20 @@ export class LogRetention {
   /** `#appendedBytes` at the last compaction. */
   #compactedAtBytes = 0;
   /** The bytes that this process had appended up to each index, sampled every `sampleBytes`. */
-  #samples: { readonly index: number; readonly bytes: number }[] = [];
+  #samples: { readonly index: number; readonly bytes: number; readonly atMs: number }[] = [];
 
   constructor(parts: {
     readonly storage: MemoryStorage;
     readonly wal: Wal;
     readonly limits: RaftNodeLimits;
     readonly snapshot: WalSnapshot;
+    readonly clock: Clock;
     readonly onFailed: (error: unknown) => void;
   }) {
     this.#storage = parts.storage;
     this.#wal = parts.wal;
     this.#limits = parts.limits;
+    this.#clock = parts.clock;
     this.#onFailed = parts.onFailed;
     this.#confStates = [{ index: parts.snapshot.index, confState: parts.snapshot.confState }];
     this.#countReplayed();
@@ -48,7 +55,7 @@ export class LogRetention {
     // Drop the samples of earlier-term entries that this append overwrote.
     while ((this.#samples.at(-1)?.index ?? 0) >= (entries[0]?.index ?? 0)) this.#samples.pop();
     if (this.#appendedBytes - (this.#samples.at(-1)?.bytes ?? 0) >= sampleBytes) {
-      this.#samples.push({ index: last.index, bytes: this.#appendedBytes });
+      this.#samples.push({ index: last.index, bytes: this.#appendedBytes, atMs: this.#clock.monotonicMs() });
     }
   }
 
@@ -94,6 +101,21 @@ export class LogRetention {
     const compactTo = this.#compactTo(durableIndex, held);
     if (compactTo >= this.#storage.firstIndex()) this.#storage.compact(compactTo);
     this.#purge(Math.min(compactTo, this.#wal.syncedSnapshotIndex));
+  }
+
+  /**
+   * Drops old entries from memory, where those of a burst would otherwise stay until as many new ones have come.
+   * The WAL keeps them.
+   * @param replicatedIndex returns an index up to which no peer is known to miss an entry
+   */
+  releaseStale(replicatedIndex: () => number): void {
+    const staleBeforeMs = this.#clock.monotonicMs() - staleEntryMs;
+    if ((this.#samples[0]?.atMs ?? staleBeforeMs) >= staleBeforeMs) return;
+    const stale = this.#samples.findLast(
+      ({ bytes, atMs }) => atMs < staleBeforeMs && this.#appendedBytes - bytes > keptLogBytesMin,
+    );
+    const staleIndex = Math.min(stale?.index ?? 0, this.#storage.snapshot().index);
+    if (staleIndex >= this.#storage.firstIndex() && staleIndex <= replicatedIndex()) this.#storage.compact(staleIndex);
   }
 
   /** Compaction is also triggered by size, because a thousand entries can take a gigabyte. */
