@@ -23,7 +23,7 @@ const unsimulatedFiles = [
   "libs/ops/supervisor/src/processes/ps.ts",
   "libs/system/{local-grpc,platform}/src/**",
   "libs/system/machine/src/{containerd,docker-engine,local-image,system-packages}.ts",
-  "libs/system/telemetry/src/idle-memory.ts",
+  "libs/system/telemetry/src/thread-memory.ts",
 ];
 
 /** In each of these, a folder imports only the folders after it. */

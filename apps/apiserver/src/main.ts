@@ -11,7 +11,12 @@ import {
   writeStandaloneKubeconfig,
 } from "@triarch/kube-apiserver/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { parseLogLevels, serveLiveness, shrinkWhenIdle } from "@triarch/telemetry/internal";
+import {
+  limitYoungGenerationFlagToThisThread,
+  manageThreadMemory,
+  parseLogLevels,
+  serveLiveness,
+} from "@triarch/telemetry/internal";
 import { startApiServer } from "./start.ts";
 
 export { standaloneMaster, startApiServer } from "./compat/platform.ts";
@@ -130,7 +135,8 @@ export async function main(
 
 /** Makes this process an API server. It handles the signals, and ends the process. */
 export function runApiServer(platform: Platform, argv?: readonly string[]): Promise<void> {
-  shrinkWhenIdle();
+  limitYoungGenerationFlagToThisThread();
+  manageThreadMemory();
   return main(platform, argv);
 }
 

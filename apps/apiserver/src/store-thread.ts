@@ -2,9 +2,13 @@
 import { backupExtension } from "@triarch/archive/internal";
 import { runStoreThread } from "@triarch/kube-apiserver/internal";
 import { runIfThread, type Platform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 
 export function main(platform: Platform): Promise<void> {
   return runStoreThread(platform, (options, options1) => backupExtension(platform, options, options1));
 }
 
-await runIfThread(main);
+await runIfThread((platform) => {
+  manageThreadMemory();
+  return main(platform);
+});

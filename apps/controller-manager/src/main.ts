@@ -15,6 +15,7 @@ import {
   type LeaderElectionFlags,
 } from "@triarch/component/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import type { EvictionLimits } from "@triarch/reconcile";
 import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
@@ -147,4 +148,7 @@ export async function main(platform: Platform): Promise<void> {
   await runComponent(command, run, { platform, validate });
 }
 
-if (import.meta.main) await main(systemPlatform);
+if (import.meta.main) {
+  manageThreadMemory();
+  await main(systemPlatform);
+}

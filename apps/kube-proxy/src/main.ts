@@ -1,7 +1,9 @@
 // kube-proxy: one process per node, and one with `--host` on each other host that must reach pods and Services.
 import { runComponent } from "@triarch/component/internal";
 import { systemPlatform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import { proxyCommand } from "./flags.ts";
 import { runProxy } from "./run-proxy.ts";
 
+manageThreadMemory();
 await runComponent(proxyCommand(), runProxy, { platform: systemPlatform });

@@ -1,6 +1,7 @@
 // kubelet: one process per node, inside the node's network namespace unless its containers are simulated.
 import { runComponent, type Component } from "@triarch/component/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import { completeFlags, kubeletCommand, type Options } from "./flags.ts";
 import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import { runKubelet } from "./kubelet.ts";
@@ -111,4 +112,7 @@ export async function main(platform: Platform): Promise<void> {
   platform.process.exit();
 }
 
-if (import.meta.main) await main(systemPlatform);
+if (import.meta.main) {
+  manageThreadMemory();
+  await main(systemPlatform);
+}

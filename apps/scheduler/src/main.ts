@@ -13,6 +13,7 @@ import {
   validateLeaderElectionFlags,
 } from "@triarch/component/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import { defaultProfile } from "@triarch/scheduling";
 import type { SchedulerConfig } from "./config/load.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -80,4 +81,7 @@ export async function main(platform: Platform): Promise<void> {
   });
 }
 
-if (import.meta.main) await main(systemPlatform);
+if (import.meta.main) {
+  manageThreadMemory();
+  await main(systemPlatform);
+}

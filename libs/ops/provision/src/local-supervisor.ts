@@ -4,6 +4,7 @@ import { clusterPaths, kubeconfigOf, requireClusterSpec } from "@triarch/host-fi
 import { typedSettings } from "@triarch/host-plan";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { supervisorLogger, type Supervisor } from "@triarch/supervisor/internal";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import { startBalancer } from "./balancer.ts";
 import { LocalMachine } from "./local-machine.ts";
 import { localWorkers } from "./local-workers.ts";
@@ -22,6 +23,7 @@ export interface LocalPlan {
 export async function runLocalSupervisor(planFile: string, { platform }: WithPlatform): Promise<void> {
   const { dataDir, logLevel, mastersOnly } = JSON.parse(await platform.files.readFile(planFile, "utf8")) as LocalPlan;
   const paths = clusterPaths(dataDir);
+  manageThreadMemory();
   const spec = await requireClusterSpec(paths, { platform });
   const machine = new LocalMachine(platform, spec, paths, { logLevel, filesChanged: () => balancer.reload() });
   await machine.renewCertificates({ rotate: false });

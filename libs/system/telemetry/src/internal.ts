@@ -10,7 +10,7 @@ export { workQueueMetrics } from "./workqueue-metrics.ts";
 export type { WorkQueueMetrics } from "./workqueue-metrics.ts";
 export { livenessSocketVariable, serveLiveness } from "./liveness-socket.ts";
 export { glibcAllocator, type Allocator } from "./allocator.ts";
-export { shrinkWhenIdle } from "./idle-memory.ts";
+export { limitYoungGenerationFlagToThisThread, manageThreadMemory } from "./thread-memory.ts";
 export { forwardingLogger, sentenceLogger, type LogEntry } from "./sentence-logger.ts";
 export { loggerOf, type LoggerOrSay, type Say } from "./compat/say.ts";
 export { BackgroundLog } from "./background-log.ts";

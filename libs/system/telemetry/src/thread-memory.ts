@@ -1,39 +1,73 @@
-// Gives back the memory of a start or a burst. V8 learns that a thread is idle only when it collects, and an idle
-// server takes minutes to fill the young generation that the burst has grown.
+// Keeps a thread's memory close to its live data, and gives back that of a start or a burst. It sets no flag of V8 for
+// this, because a thread cannot have flags of its own, and most flags invalidate the cached code of Node and the bundle.
 import { flushCompileCache } from "node:module";
+import { isMainThread } from "node:worker_threads";
 import { glibcAllocator } from "./allocator.ts";
+import { CollectionSchedule } from "./collection-schedule.ts";
 
-const collectEveryMs = 3_000;
+const busySampleMs = 1_000;
+const idleSampleMs = 3_000;
 const trimEveryMs = 15_000;
-const idleUtilizationMax = 0.1;
+const idleUtilizationMax = 0.05;
 const smallYoungBytes = 4 * 2 ** 20;
 /** In a larger process, a trim could delay other threads, such as the store's. */
 const trimmedBytesMax = 400 * 2 ** 20;
 
-/** Call it once, on the main thread of a process that runs for long. */
-export function shrinkWhenIdle(): void {
-  let collect: NodeJS.GCFunction | undefined;
-  whenIdle(collectEveryMs, () => {
-    if (youngBytes() <= smallYoungBytes) return;
-    collect ??= collector();
-    collect({ type: "minor" });
-  });
-  let allocator: ReturnType<typeof glibcAllocator> | undefined;
-  whenIdle(trimEveryMs, () => {
-    // Node holds a copy of each module's compiled code until it has written the cache.
-    flushCompileCache();
-    if (residentBytes() > trimmedBytesMax) return;
-    allocator ??= glibcAllocator();
-    void allocator.then((found) => found?.trim());
-  });
+let isManaged = false;
+
+/** Call it on each thread that runs for long. Further calls do nothing. */
+export function manageThreadMemory(): void {
+  if (isManaged) return;
+  isManaged = true;
+  void collectWhenDue();
+  if (isMainThread) void trimWhenIdle();
 }
 
-function whenIdle(intervalMs: number, run: () => void): void {
-  let previous = performance.eventLoopUtilization();
-  setInterval(() => {
-    if (performance.eventLoopUtilization(previous).utilization < idleUtilizationMax) run();
-    previous = performance.eventLoopUtilization();
-  }, intervalMs).unref();
+/** Threads that start from now on get the young generation of their `resourceLimits`, which the flag would override. */
+export function limitYoungGenerationFlagToThisThread(): void {
+  process.getBuiltinModule("node:v8").setFlagsFromString("--max-semi-space-size=0");
+}
+
+async function collectWhenDue(): Promise<void> {
+  const schedule = new CollectionSchedule();
+  let collect: NodeJS.GCFunction | undefined;
+  for (let isIdle = true; ;) {
+    isIdle = await isIdleFor(isIdle ? idleSampleMs : busySampleMs);
+    const { youngBytes, ...sizes } = heapSizes();
+    if (schedule.isDue({ ...sizes, atMs: performance.now(), isIdle })) {
+      await collectIncrementally();
+      // Nothing is due right after a collection, but the schedule learns the live size.
+      schedule.isDue({ ...heapSizes(), atMs: performance.now(), isIdle });
+    } else if (isIdle && youngBytes > smallYoungBytes) {
+      // V8 learns that a thread is idle only when it collects, and filling a grown young generation takes minutes.
+      collect ??= collector();
+      collect({ type: "minor" });
+    }
+  }
+}
+
+async function trimWhenIdle(): Promise<void> {
+  await isIdleFor(idleSampleMs);
+  const allocator = await glibcAllocator();
+  allocator?.fixThresholds();
+  for (;;) {
+    if (!(await isIdleFor(trimEveryMs))) continue;
+    // Node holds a copy of each module's compiled code until it has written the cache.
+    flushCompileCache();
+    if (residentBytes() <= trimmedBytesMax) allocator?.trim();
+  }
+}
+
+/** The wait does not keep the thread alive. */
+async function isIdleFor(durationMs: number): Promise<boolean> {
+  const before = performance.eventLoopUtilization();
+  await new Promise((resolve) => setTimeout(resolve, durationMs).unref());
+  return performance.eventLoopUtilization(before).utilization < idleUtilizationMax;
+}
+
+/** Unlike `gc()`, a measurement marks beside the running program, so it delays no heartbeat. */
+async function collectIncrementally(): Promise<void> {
+  await process.getBuiltinModule("node:vm").measureMemory({ execution: "eager" });
 }
 
 function residentBytes(): number {
@@ -44,9 +78,12 @@ function residentBytes(): number {
   }
 }
 
-function youngBytes(): number {
-  const { getHeapSpaceStatistics } = process.getBuiltinModule("node:v8");
-  return getHeapSpaceStatistics().find((space) => space.space_name === "new_space")?.physical_space_size ?? 0;
+function heapSizes(): { heapBytes: number; bufferBytes: number; youngBytes: number } {
+  const { getHeapSpaceStatistics, getHeapStatistics } = process.getBuiltinModule("node:v8");
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+  const { used_heap_size: usedBytes, external_memory: bufferBytes } = getHeapStatistics();
+  const heapBytes = usedBytes - (young?.space_used_size ?? 0);
+  return { heapBytes, bufferBytes, youngBytes: young?.physical_space_size ?? 0 };
 }
 
 /** The flag is reset, because compiled code is cached for one set of flags. */

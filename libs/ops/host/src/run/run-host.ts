@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { typedSettings } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine/internal";
 import { messageOf } from "@triarch/operation";
-import { glibcAllocator, shrinkWhenIdle, type Logger } from "@triarch/telemetry/internal";
+import { glibcAllocator, manageThreadMemory, type Logger } from "@triarch/telemetry/internal";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
 import { ServiceNotifier } from "../machine/systemd-notify.ts";
@@ -40,7 +40,7 @@ async function superviseHost(
   { signal, logger, configFile }: HostContext,
 ): Promise<void> {
   (await glibcAllocator())?.fixThresholds();
-  shrinkWhenIdle();
+  manageThreadMemory();
   const installation = new SelfRestart(host.platform, {
     host,
     configFile,

@@ -9,6 +9,9 @@ const node = [process.execPath, "--disable-warning=ExperimentalWarning"] as cons
  */
 const smallHeap = ["--max-semi-space-size=8", "--heap-growing-percent=50"];
 const heapFlags: Readonly<Record<string, readonly string[]>> = {
+  apiserver: ["--max-semi-space-size=8"],
+  kubelet: ["--max-semi-space-size=4"],
+  "kube-proxy": ["--max-semi-space-size=4"],
   scheduler: smallHeap,
   "controller-manager": smallHeap,
   "node-guard": ["--max-semi-space-size=1"],
