@@ -1,24 +1,14 @@
 // What a control plane costs at rest: three masters without workers, beside three of each Kubernetes component on three
 // members of etcd. Both have their default settings, and are measured in the same intervals.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempDisposable, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { renderKubeconfig } from "@triarch/client";
-import { hasCommand } from "@triarch/machine";
-import { Peer } from "./api/peer.ts";
 import { kubernetesPrograms } from "./controllers/control-planes.ts";
 import { median, progress, short, table } from "./figures.ts";
 import { idlePods, startIdleAgent } from "./idle-agent.ts";
 import { startInstalledServers } from "./idle-installed.ts";
-import { freeBasePort, startMasters } from "./masters.ts";
 import type { Outcome } from "./outcome.ts";
 import { childrenCpuMs, contextSwitches, cpuMs, proportionalBytes, writtenBytes } from "./processes.ts";
+import { startKubernetes, startTriarch, type Groups } from "./three-servers.ts";
 
-/** Process ids by the name of their row. */
-type Groups = ReadonlyMap<string, readonly number[]>;
 /** One value for each column. */
 type Usage = readonly number[];
 
@@ -77,7 +67,8 @@ async function startSides(resources: AsyncDisposableStack, only: string | undefi
   if (only === "agent") return { [`agent with ${idlePods} pods`]: await startIdleAgent(resources) };
   if (only === "installed") return { "installed servers": await startInstalledServers(resources) };
   if (only !== undefined) throw new Error("--only must be agent or installed");
-  return { triarch: await startTriarch(resources), Kubernetes: await startKubernetes(resources) };
+  const [ours, theirs] = [await startTriarch(resources), await startKubernetes(resources)];
+  return { triarch: ours.groups, Kubernetes: theirs?.groups ?? new Map() };
 }
 
 /** Counters become rates over one round. */
@@ -93,46 +84,4 @@ async function measure(pids: readonly number[]): Promise<Usage> {
     const [first = NaN, last = NaN] = [before[i], after[i]];
     return perMs === undefined ? last : ((last - first) * perMs) / elapsedMs;
   });
-}
-
-async function startTriarch(resources: AsyncDisposableStack): Promise<Groups> {
-  const masters = resources.adopt(await startMasters(await freeBasePort([24_100, 24_400])), (started) =>
-    started.close(),
-  );
-  const processes = [...(await masters.processes())];
-  const named = (pattern: RegExp): number[] => processes.filter(([name]) => pattern.test(name)).map(([, pid]) => pid);
-  return new Map([
-    ["masters", named(/^m\d/)],
-    ["schedulers", named(/^scheduler/)],
-    ["controller managers", named(/^controller-manager/)],
-    ["supervisor", [await masters.supervisorPid()]],
-  ]);
-}
-
-/** Empty unless the Kubernetes programs and etcd are on the PATH. */
-async function startKubernetes(resources: AsyncDisposableStack): Promise<Groups> {
-  const folder = resources.use(await mkdtempDisposable(join(tmpdir(), "triarch-bench-")));
-  const peer = (await hasCommand("kube-scheduler")) ? await Peer.start(folder.path, "peer") : undefined;
-  if (peer === undefined) return new Map();
-  resources.defer(() => peer.close());
-  const { servers } = peer.access;
-  const groups = new Map([
-    ["kube-apiserver", peer.pids.slice(0, servers.length)],
-    ["etcd", peer.pids.slice(servers.length)],
-  ]);
-  for (const [i, server] of servers.entries()) {
-    const kubeconfig = join(folder.path, `kubeconfig-${i}`);
-    await writeFile(kubeconfig, renderKubeconfig({ cluster: "peer", user: "admin" }, server, peer.access));
-    for (const program of ["kube-scheduler", "kube-controller-manager"]) {
-      const child = spawn(program, [`--kubeconfig=${kubeconfig}`, "--secure-port=0"], { stdio: "ignore" });
-      await once(child, "spawn");
-      const closed = once(child, "close");
-      resources.defer(async () => {
-        child.kill("SIGKILL");
-        await closed;
-      });
-      groups.set(program, [...(groups.get(program) ?? []), child.pid ?? 0]);
-    }
-  }
-  return groups;
 }

@@ -27,6 +27,8 @@
 //   start        the installed `triarch api`, `--version`, `completion` and `status`, beside --baseline DIR
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
 //   memory       a master's resident memory per stored byte, after writing and after a restart
+//   tenants      each process's memory while tenants come and go, and after a rest; with --only peer, beside Kubernetes.
+//                tenants.ts lists the variables that size it
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
 //   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
 //   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
@@ -66,6 +68,7 @@ import { benchRestore } from "./restore/bench-restore.ts";
 import { benchScheduler } from "./scheduler/bench-scheduler.ts";
 import { benchRebuild } from "./start/bench-rebuild.ts";
 import { benchStart } from "./start/bench-start.ts";
+import { benchTenants } from "./tenants.ts";
 import { benchVirtualIp } from "./virtual-ip.ts";
 
 const { values, positionals } = parseArgs({
@@ -121,6 +124,7 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   start: () => benchStart({ ...options, baseline: values.baseline }),
   rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
+  tenants: () => benchTenants({ ...options, checkout: values.checkout }),
   proxy: () => benchProxy(options),
   published: () => measurePublished(positionals.slice(1)),
   raft: () => benchRaft(options),

@@ -48,6 +48,11 @@ export async function proportionalBytes(pid: number): Promise<number> {
   return (await numberAfter("Pss", `/proc/${pid}/smaps_rollup`)) * 1_024;
 }
 
+/** The resident memory that no file backs, and that the kernel therefore cannot reclaim without swap. */
+export async function anonymousBytes(pid: number): Promise<number> {
+  return (await numberAfter("RssAnon", `/proc/${pid}/status`)) * 1_024;
+}
+
 /** The pages that the process has made dirty so far, in bytes. */
 export function writtenBytes(pid: number): Promise<number> {
   return numberAfter("write_bytes", `/proc/${pid}/io`);

@@ -49,7 +49,7 @@ async function collectWhenDue(): Promise<void> {
 async function trimWhenIdle(): Promise<void> {
   await isIdleFor(idleSampleMs);
   const allocator = await glibcAllocator();
-  allocator?.fixThresholds();
+  if (process.env["MALLOC_MMAP_THRESHOLD_"] === undefined) allocator?.fixThresholds();
   for (;;) {
     if (!(await isIdleFor(trimEveryMs))) continue;
     // Node holds a copy of each module's compiled code until it has written the cache.

@@ -3,4 +3,5 @@ export { home, type Disk } from "./disk.ts";
 export { hostPackages, imageWith, type Firewall, type Runtime, type Software } from "./images.ts";
 export { Lab, needsLab, type LabOptions, type MachineShape } from "./lab.ts";
 export type { LabMachine } from "./machine.ts";
+export { MemoryLimit, needsMemoryLimit } from "./memory-limit.ts";
 export { gateway, privateRange, publicGateway, type Network } from "./networks.ts";

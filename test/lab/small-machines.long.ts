@@ -1,0 +1,94 @@
+// The install guide's three servers, with triarch's processes on each limited to the memory that the guide states.
+// Tenants come and go for BUSY_MINUTES (30), and then the guide's drills must pass.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import t from "tap";
+import { MemoryLimit, needsLab, needsMemoryLimit } from "@triarch/lab";
+import { runCommand } from "@triarch/machine";
+import { blockWith, fromGuide } from "../docs/install-guide.ts";
+import { healthy } from "../hosts/servers.ts";
+import { credentials, withoutSeaweed } from "../recovery/seaweed.ts";
+import { needs, needsKubectl } from "../support/requirements.ts";
+import { startBucket } from "./bucket.ts";
+import { HostLab } from "./host-lab.ts";
+import type { LabHost } from "./lab-host.ts";
+
+const mib = 2 ** 20;
+const limitMib = Number.parseInt(fromGuide("600 MiB"));
+const minutes = Number(process.env["BUSY_MINUTES"] ?? 30);
+const timeout = (minutes + 25) * 60_000;
+
+async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoint: string): Promise<void> {
+  const follow = (server: LabHost, part: string, token = ""): Promise<string> =>
+    server.run(
+      blockWith(part)
+        .replace("TOKEN", token)
+        .replace("https://s3.example.com", endpoint)
+        .replace("ACCESS_KEY", credentials.accessKeyId)
+        .replace("SECRET_KEY", credentials.secretAccessKey),
+    );
+  const [token] = /triarch1:\S+/.exec(await follow(s1, "--cluster-init")) ?? [];
+  await Promise.all(others.map((server) => follow(server, "server --join", token)));
+  await follow(s1, "create deployment");
+  await follow(s1, "triarch kubeconfig");
+  for (const server of [s1, ...others]) await follow(server, "/etc/triarch/s3");
+  await follow(s1, "recovery-key export");
+}
+
+/** The long-running processes in a limit, each with its anonymous memory in MiB. */
+async function processesOf(limit: MemoryLimit): Promise<{ pid: number; program: string; anonymousMib: number }[]> {
+  const described = (await limit.pids()).map(async (pid) => {
+    const read = (file: string): Promise<string> => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
+    const [program] = /apiserver|kubelet|node-guard|\bserver\b/.exec(await read("cmdline")) ?? [];
+    const anonymousKib = Number(/^RssAnon:\s+(\d+)/m.exec(await read("status"))?.[1]);
+    return program === undefined ? [] : [{ pid, program, anonymousMib: Math.round(anonymousKib / 1024) }];
+  });
+  return (await Promise.all(described)).flat();
+}
+
+t.setTimeout(timeout);
+t.test(
+  `three servers work within ${limitMib} MiB each`,
+  { timeout, skip: withoutSeaweed || needsMemoryLimit() || (await needs(needsLab(), needsKubectl())) },
+  async (t) => {
+    const lab = await HostLab.of(t);
+    const add = (index: number): Promise<LabHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`);
+    const servers = [await add(1), await add(2), await add(3)] as const;
+    const [s1] = servers;
+    const limits = await Promise.all(
+      servers.map(({ machine }) => MemoryLimit.of(machine, { units: "triarch-*", limitBytes: limitMib * mib })),
+    );
+    t.teardown(() => Promise.all(limits.map((limit) => limit.close())));
+    const report = async (when: string): Promise<number[]> => {
+      const processes = await Promise.all(limits.map(processesOf));
+      for (const [i, limit] of limits.entries()) {
+        const { anonymousPeakBytes, peakBytes, oomKills } = await limit.usage();
+        const each = processes[i]?.map(({ program, anonymousMib }) => `${program} ${anonymousMib}`).join(", ");
+        const peaks = `${Math.round(anonymousPeakBytes / mib)} anonymous, ${Math.round(peakBytes / mib)} with the cache`;
+        t.comment(`s${i + 1} ${when}, in MiB: ${each}; peak ${peaks}`);
+        t.equal(oomKills, 0, `no process of s${i + 1} was killed for memory ${when}`);
+      }
+      return processes.flat().map(({ pid }) => pid);
+    };
+
+    await install(servers, await startBucket(lab.lab));
+    await healthy(s1, servers.length);
+    const pids = await report("at the start");
+    t.ok(pids.length >= 4 * servers.length, "each limit holds a supervisor, an API server, a kubelet and a guard");
+
+    const program = [process.execPath, join(import.meta.dirname, "tenants-program.ts")];
+    const args = [s1.machine.disk.path("admin.kubeconfig"), String(minutes)];
+    const tenants = await runCommand("env", [...lab.lab.router.enter, ...program, ...args], { timeoutMs: timeout });
+    t.comment(`${tenants.trim()} tenants in ${minutes} minutes`);
+    const running = await report("after the work");
+    const ended = pids.filter((pid) => !running.includes(pid));
+    t.same(ended, [], "no process has restarted");
+
+    await healthy(s1, servers.length);
+    const drills = await s1.run(blockWith("drill run point-in-time-restore"));
+    t.comment("%s", drills);
+    t.match(drills, /^point-in-time-restore: passed$[^]*^machine-loss: passed$/m);
+    await healthy(s1, servers.length);
+    await report("after the drills");
+  },
+);
