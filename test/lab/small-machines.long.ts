@@ -39,7 +39,7 @@ async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoi
 async function processesOf(limit: MemoryLimit): Promise<{ pid: number; program: string; anonymousMib: number }[]> {
   const described = (await limit.pids()).map(async (pid) => {
     const read = (file: string): Promise<string> => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
-    const [program] = /apiserver|kubelet|node-guard|\bserver\b/.exec(await read("cmdline")) ?? [];
+    const [, program] = /\/(apiserver|kubelet|node-guard|cli)\.js\0/.exec(await read("cmdline")) ?? [];
     const anonymousKib = Number(/^RssAnon:\s+(\d+)/m.exec(await read("status"))?.[1]);
     return program === undefined ? [] : [{ pid, program, anonymousMib: Math.round(anonymousKib / 1024) }];
   });

@@ -9,6 +9,7 @@
 //           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
 //           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
+//   lone-put  the latency of one client's puts at the leader and at a follower, beside etcd and --baseline DIR
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
@@ -52,6 +53,7 @@ import { benchNode } from "./node/bench-node.ts";
 import type { Outcome } from "./outcome.ts";
 import { buildPeers, putPeersOnPath } from "./peer-programs.ts";
 import { benchPeers } from "./peers/bench-peers.ts";
+import { benchLonePut } from "./peers/lone-put.ts";
 import { benchPostgresql, benchReplicatedStorage } from "./recipes.ts";
 import { benchProxy } from "./proxy/bench-proxy.ts";
 import { parts, type Part } from "./publish/published-set.ts";
@@ -125,6 +127,7 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   start: () => benchStart({ ...options, baseline: values.baseline }),
   rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
   tenants: () => benchTenants({ ...options, checkout: values.checkout }),
+  "lone-put": () => benchLonePut({ ...options, baseline: values.baseline }),
   proxy: () => benchProxy(options),
   published: () => measurePublished(positionals.slice(1)),
   raft: () => benchRaft(options),

@@ -36,7 +36,7 @@ export interface Comparison {
 /** V8 is still compiling for about this long after a load begins. Both sides get the same warm-up. */
 const warmUpMs = 10_000;
 
-export async function warmUp(run: Side["run"]): Promise<void> {
+export async function warmUp(run: () => Promise<unknown>): Promise<void> {
   const endMs = performance.now() + warmUpMs;
   while (performance.now() < endMs) await run();
 }

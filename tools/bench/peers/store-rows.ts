@@ -8,7 +8,7 @@ import { startBareServers } from "./floors.ts";
 
 const basePort = 23_600;
 const connectionsMax = 16;
-const put = ["put", "--key-size", "8", "--val-size", "256", "--key-space-size", "1000000"];
+export const put = ["put", "--key-size", "8", "--val-size", "256", "--key-space-size", "1000000"];
 const readKey = "key";
 const read = ["range", readKey, "--consistency", "l"];
 
@@ -53,7 +53,7 @@ async function putReadKey(cluster: BenchCluster): Promise<void> {
 
 type Target = Pick<BenchCluster, "urls" | "files">;
 
-async function runBenchmark(
+export async function runBenchmark(
   { urls, files }: Target,
   command: readonly string[],
   clients: number,

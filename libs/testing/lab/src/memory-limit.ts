@@ -8,7 +8,7 @@ import { assertDefined } from "@triarch/base";
 import type { LabMachine } from "./machine.ts";
 
 /** What a unit's first process has allocated before it is moved stays uncounted. Its children inherit the cgroup. */
-const adoptEveryMs = 100;
+const adoptEveryMs = 200;
 
 export interface MemoryUsage {
   readonly anonymousPeakBytes: number;
