@@ -8,37 +8,51 @@ export interface HeapSample {
   /** The old generation's objects, dead ones included. */
   readonly heapBytes: number;
   readonly bufferBytes: number;
+  /** All that the thread has ever allocated on its heap. */
+  readonly allocatedBytes: number;
   readonly isIdle: boolean;
 }
 
 const mib = 2 ** 20;
 const garbageShareMax = 0.3;
 const garbageBytesMin = 8 * mib;
-/** A collection takes about 1.5 ms of CPU for each MiB of heap, so this bounds its share of a core at 1.5 %. */
-const spacingMsPerMib = 100;
+/**
+ * A collection costs in proportion to the heap, and a thread's work in proportion to what it allocates. Allocating this
+ * many times the heap between two collections keeps them near 5 % of the thread's CPU, on a machine of any speed.
+ */
+const allocationsPerHeapMin = 6;
 /** V8 collects after a start by itself. */
 const startMs = 30_000;
 /** After work, the watch caches, the Raft log and the store's history let go of it one after the other. */
-export const followUpDelaysMs = [10_000, 120_000, 330_000, 570_000, 660_000] as const;
+export const followUpDelaysMs = [120_000, 330_000, 570_000, 660_000] as const;
 
 export class CollectionSchedule {
-  /** The least that has been seen since the last collection. */
+  /** The least that has been seen since the last collection: with the buffers, and without. */
   #liveBytes = Number.POSITIVE_INFINITY;
-  #collectedAtMs = 0;
+  #liveHeapBytes = Number.POSITIVE_INFINITY;
+  #allocatedAtCollectionBytes = 0;
   /** The times of the collections that are still to follow the last work. */
   #followUpsMs: number[] = [];
 
   /** @returns whether to collect now */
-  isDue({ atMs, heapBytes, bufferBytes, isIdle }: HeapSample): boolean {
+  isDue({ atMs, heapBytes, bufferBytes, allocatedBytes, isIdle }: HeapSample): boolean {
+    if (atMs < startMs) {
+      this.#allocatedAtCollectionBytes = allocatedBytes;
+      return false;
+    }
     const usedBytes = heapBytes + bufferBytes;
     this.#liveBytes = Math.min(this.#liveBytes, usedBytes);
-    if (atMs < startMs || atMs - this.#collectedAtMs < (heapBytes / mib) * spacingMsPerMib) return false;
+    this.#liveHeapBytes = Math.min(this.#liveHeapBytes, heapBytes);
     const hasGrown = usedBytes - this.#liveBytes > Math.max(garbageBytesMin, this.#liveBytes * garbageShareMax);
     if (hasGrown && !isIdle) this.#followUpsMs = followUpDelaysMs.map((delayMs) => atMs + delayMs);
-    if (!hasGrown && !(isIdle && this.#followUpsMs.some((dueMs) => dueMs <= atMs))) return false;
+    const isAffordable =
+      allocatedBytes - this.#allocatedAtCollectionBytes >= this.#liveHeapBytes * allocationsPerHeapMin;
+    const isFollowUp = isIdle && this.#followUpsMs.some((dueMs) => dueMs <= atMs);
+    if (!(hasGrown && isAffordable) && !isFollowUp) return false;
     this.#followUpsMs = this.#followUpsMs.filter((dueMs) => dueMs > atMs);
-    this.#collectedAtMs = atMs;
+    this.#allocatedAtCollectionBytes = allocatedBytes;
     this.#liveBytes = Number.POSITIVE_INFINITY;
+    this.#liveHeapBytes = Number.POSITIVE_INFINITY;
     return true;
   }
 }

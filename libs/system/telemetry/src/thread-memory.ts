@@ -3,7 +3,7 @@
 import { flushCompileCache } from "node:module";
 import { isMainThread } from "node:worker_threads";
 import { glibcAllocator } from "./allocator.ts";
-import { CollectionSchedule } from "./collection-schedule.ts";
+import { CollectionSchedule, type HeapSample } from "./collection-schedule.ts";
 
 const busySampleMs = 1_000;
 const idleSampleMs = 3_000;
@@ -78,12 +78,16 @@ function residentBytes(): number {
   }
 }
 
-function heapSizes(): { heapBytes: number; bufferBytes: number; youngBytes: number } {
+function heapSizes(): Omit<HeapSample, "atMs" | "isIdle"> & { readonly youngBytes: number } {
   const { getHeapSpaceStatistics, getHeapStatistics } = process.getBuiltinModule("node:v8");
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
-  const { used_heap_size: usedBytes, external_memory: bufferBytes } = getHeapStatistics();
-  const heapBytes = usedBytes - (young?.space_used_size ?? 0);
-  return { heapBytes, bufferBytes, youngBytes: young?.physical_space_size ?? 0 };
+  const heap = getHeapStatistics();
+  return {
+    heapBytes: heap.used_heap_size - (young?.space_used_size ?? 0),
+    bufferBytes: heap.external_memory,
+    allocatedBytes: heap.total_allocated_bytes,
+    youngBytes: young?.physical_space_size ?? 0,
+  };
 }
 
 /** The flag is reset, because compiled code is cached for one set of flags. */

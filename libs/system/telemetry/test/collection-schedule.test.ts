@@ -3,14 +3,15 @@ import { CollectionSchedule, followUpDelaysMs } from "../src/collection-schedule
 
 const mib = 2 ** 20;
 
-/** Samples a thread every second. @returns the seconds at which it collects */
+/** Samples a thread every second, which allocates 50 MiB in each busy one. @returns the seconds at which it collects */
 function collections(options: { seconds: number; busySeconds: number; liveMib: number; garbageMibPerSecond: number }) {
   const schedule = new CollectionSchedule();
   const collected: number[] = [];
   let bufferBytes = 0;
   for (let second = 0; second <= options.seconds; second++) {
     const isIdle = second > options.busySeconds;
-    const sample = { atMs: second * 1_000, heapBytes: options.liveMib * mib, isIdle };
+    const allocatedBytes = Math.min(second, options.busySeconds) * 50 * mib;
+    const sample = { atMs: second * 1_000, heapBytes: options.liveMib * mib, allocatedBytes, isIdle };
     if (schedule.isDue({ ...sample, bufferBytes })) {
       collected.push(second);
       bufferBytes = 0;
@@ -27,15 +28,15 @@ t.test("a thread without garbage never collects", async (t) => {
 
 t.test("garbage is bounded by the live size, and by a minimum", async (t) => {
   const load = { seconds: 60, busySeconds: 60, garbageMibPerSecond: 1 };
-  t.same(collections({ ...load, liveMib: 10 }), [30, 39, 48, 57]);
-  t.same(collections({ ...load, liveMib: 45 }), [30, 44, 58]);
+  t.same(collections({ ...load, liveMib: 10 }), [39, 48, 57]);
+  t.same(collections({ ...load, liveMib: 45 }), [44, 58]);
 });
 
 t.test("a large heap is collected rarely, however fast garbage comes", async (t) => {
-  t.same(collections({ seconds: 130, busySeconds: 130, liveMib: 400, garbageMibPerSecond: 500 }), [40, 80, 120]);
+  t.same(collections({ seconds: 130, busySeconds: 130, liveMib: 400, garbageMibPerSecond: 500 }), [77, 125]);
 });
 
 t.test("a few collections follow the work, and then none", async (t) => {
-  const collected = collections({ seconds: 3_000, busySeconds: 30, liveMib: 20, garbageMibPerSecond: 1 });
-  t.same(collected, [30, ...followUpDelaysMs.map((delayMs) => 30 + delayMs / 1_000)]);
+  const collected = collections({ seconds: 3_000, busySeconds: 39, liveMib: 20, garbageMibPerSecond: 1 });
+  t.same(collected, [39, ...followUpDelaysMs.map((delayMs) => 39 + delayMs / 1_000)]);
 });
