@@ -22,7 +22,7 @@ const garbageBytesMin = 8 * mib;
  */
 const allocationsPerHeapMin = 6;
 /** V8 collects after a start by itself. */
-const startMs = 30_000;
+const startMs = 10_000;
 /** After work, the watch caches, the Raft log and the store's history let go of it one after the other. */
 export const followUpDelaysMs = [120_000, 330_000, 570_000, 660_000] as const;
 

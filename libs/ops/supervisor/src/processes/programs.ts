@@ -4,14 +4,19 @@ import { fileURLToPath } from "node:url";
 const fromSource = import.meta.url.endsWith(".ts");
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"] as const;
 /**
- * The scheduler and the controller manager mostly hold caches. By default, V8 lets a heap grow to four times its live
- * size before it collects, and adds a large young generation.
+ * By default, the young generation grows to 64 MiB. A small one is not worth the CPU that it costs to wake other threads
+ * for its collection. Unlike most of V8's flags, these two leave cached code valid.
  */
-const smallHeap = ["--max-semi-space-size=8", "--heap-growing-percent=50"];
+const youngGeneration = (semiSpaceMib: number): string[] => [
+  `--max-semi-space-size=${semiSpaceMib}`,
+  "--no-parallel-scavenge",
+];
+/** The scheduler and the controller manager mostly hold caches, which V8 would let grow to four times their size. */
+const smallHeap = [...youngGeneration(8), "--heap-growing-percent=50"];
 const heapFlags: Readonly<Record<string, readonly string[]>> = {
-  apiserver: ["--max-semi-space-size=8"],
-  kubelet: ["--max-semi-space-size=4"],
-  "kube-proxy": ["--max-semi-space-size=4"],
+  apiserver: youngGeneration(8),
+  kubelet: youngGeneration(4),
+  "kube-proxy": youngGeneration(4),
   scheduler: smallHeap,
   "controller-manager": smallHeap,
   "node-guard": ["--max-semi-space-size=1"],
