@@ -15,12 +15,12 @@ export interface HeapSample {
 
 const mib = 2 ** 20;
 const garbageShareMax = 0.3;
-const garbageBytesMin = 8 * mib;
+const garbageBytesMin = 14 * mib;
 /**
  * A collection costs in proportion to the heap, and a thread's work in proportion to what it allocates. Allocating this
- * many times the heap between two collections keeps them near 5 % of the thread's CPU, on a machine of any speed.
+ * many times the heap between two collections keeps them near 4 % of the thread's CPU, on a machine of any speed.
  */
-const allocationsPerHeapMin = 6;
+const allocationsPerHeapMin = 8;
 /** V8 collects after a start by itself. */
 const startMs = 10_000;
 /** After work, the watch caches, the Raft log and the store's history let go of it one after the other. */

@@ -27,16 +27,16 @@ t.test("a thread without garbage never collects", async (t) => {
 });
 
 t.test("garbage is bounded by the live size, and by a minimum", async (t) => {
-  const load = { seconds: 40, busySeconds: 40, garbageMibPerSecond: 1 };
-  t.same(collections({ ...load, liveMib: 10 }), [19, 28, 37]);
-  t.same(collections({ ...load, liveMib: 45 }), [24, 38]);
+  const load = { seconds: 60, busySeconds: 60, garbageMibPerSecond: 1 };
+  t.same(collections({ ...load, liveMib: 10 }), [25, 40, 55]);
+  t.same(collections({ ...load, liveMib: 65 }), [30, 50]);
 });
 
 t.test("a large heap is collected rarely, however fast garbage comes", async (t) => {
-  t.same(collections({ seconds: 130, busySeconds: 130, liveMib: 400, garbageMibPerSecond: 500 }), [57, 105]);
+  t.same(collections({ seconds: 150, busySeconds: 150, liveMib: 400, garbageMibPerSecond: 500 }), [73, 137]);
 });
 
 t.test("a few collections follow the work, and then none", async (t) => {
-  const collected = collections({ seconds: 3_000, busySeconds: 19, liveMib: 20, garbageMibPerSecond: 1 });
-  t.same(collected, [19, ...followUpDelaysMs.map((delayMs) => 19 + delayMs / 1_000)]);
+  const collected = collections({ seconds: 3_000, busySeconds: 25, liveMib: 20, garbageMibPerSecond: 1 });
+  t.same(collected, [25, ...followUpDelaysMs.map((delayMs) => 25 + delayMs / 1_000)]);
 });
