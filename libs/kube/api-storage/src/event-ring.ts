@@ -22,7 +22,7 @@ export const eventRingLimits: EventRingLimits = {
 };
 
 /** Fresh changes may take as much memory as the resource's current objects, or this much if that is more. */
-export const freshBytesMin = 1024 * 1024;
+export const freshBytesMin = 512 * 1024;
 /** Older changes are kept only in a ring of at most this size. */
 export const staleBytesMax = 64 * 1024;
 /** After a failover, the watches of a lost server resume within this time, and share one read of the store. */

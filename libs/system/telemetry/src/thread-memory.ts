@@ -20,7 +20,7 @@ export function manageThreadMemory(): void {
   if (isManaged) return;
   isManaged = true;
   void collectWhenDue();
-  if (isMainThread) void trimWhenIdle();
+  if (isMainThread) void trimRegularly();
 }
 
 /** Threads that start from now on get the young generation of their `resourceLimits`, which the flag would override. */
@@ -46,14 +46,14 @@ async function collectWhenDue(): Promise<void> {
   }
 }
 
-async function trimWhenIdle(): Promise<void> {
+/** Also under load, because each thread's arena would keep its own peak. */
+async function trimRegularly(): Promise<void> {
   await isIdleFor(idleSampleMs);
   const allocator = await glibcAllocator();
   if (process.env["MALLOC_MMAP_THRESHOLD_"] === undefined) allocator?.fixThresholds();
   for (;;) {
-    if (!(await isIdleFor(trimEveryMs))) continue;
     // Node holds a copy of each module's compiled code until it has written the cache.
-    flushCompileCache();
+    if (await isIdleFor(trimEveryMs)) flushCompileCache();
     if (residentBytes() <= trimmedBytesMax) allocator?.trim();
   }
 }

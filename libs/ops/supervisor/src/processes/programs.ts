@@ -14,7 +14,7 @@ const youngGeneration = (semiSpaceMib: number): string[] => [
 /** The scheduler and the controller manager mostly hold caches, which V8 would let grow to four times their size. */
 const smallHeap = [...youngGeneration(8), "--heap-growing-percent=50"];
 const heapFlags: Readonly<Record<string, readonly string[]>> = {
-  apiserver: youngGeneration(12),
+  apiserver: youngGeneration(8),
   kubelet: youngGeneration(4),
   "kube-proxy": youngGeneration(4),
   scheduler: smallHeap,

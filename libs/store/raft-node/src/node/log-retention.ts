@@ -12,7 +12,7 @@ import type { RaftNodeLimits } from "../types.ts";
 
 const sampleBytes = 64 * 1024;
 /** A follower cannot see how far another has come, and relies on it to catch up within this time. */
-export const staleEntryMs = 60_000;
+export const staleEntryMs = 10_000;
 /** This much of the log's end stays in memory at any age. */
 export const keptLogBytesMin = 1024 * 1024;
 
