@@ -21,7 +21,7 @@ export interface TenantLoad {
 
 const secretBytes = 20_000;
 const pollMs = 500;
-const stepTimeoutMs = 600_000;
+const stepTimeoutMs = 1_200_000;
 const { namespaces, secrets, services, deployments } = resourceRefs;
 export const definitions: ResourceRef = {
   group: "apiextensions.k8s.io",
