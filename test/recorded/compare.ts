@@ -36,15 +36,16 @@ const shownCharactersMax = 160;
 /** @returns undefined when they are equal */
 export function compareResponse(exchange: Exchange, { status, text }: ActualResponse): Difference | undefined {
   const { status: wantedStatus, body: wanted } = exchange.response;
-  const body = marked(parseBody(text), "");
+  const body = withPlaceholders(parseBody(text));
   if (status !== wantedStatus) {
     const texts = `${shown(messageOf(wanted))} -> ${shown(messageOf(body))}`;
     return { kind: "status", detail: `${wantedStatus} -> ${status} ${texts}` };
   }
   if (wanted === undefined) return undefined;
   if (isFailure(wanted, wantedStatus)) return failureDifference(wanted, isRecord(body) ? body : {});
-  const found = firstDifference(marked(wanted, ""), body, "");
-  return found === undefined ? undefined : { kind: "body", detail: found };
+  const first = valueDifferences(withPlaceholders(wanted), body).next().value;
+  if (first === undefined) return undefined;
+  return { kind: "body", detail: `${first.path || "."}: ${shown(first.wanted)} -> ${shown(first.found)}` };
 }
 
 function isFailure(body: JsonValue, status: number): body is JsonObject {
@@ -90,12 +91,15 @@ function parsed(text: string): JsonValue | undefined {
   }
 }
 
-function marked(value: JsonValue, key: string): JsonValue {
-  if (Array.isArray(value)) return (value as JsonValue[]).map((item) => marked(item, key));
+/** Replaces the values that vary between runs. */
+export function withPlaceholders(value: JsonValue, key = ""): JsonValue {
+  if (Array.isArray(value)) return (value as JsonValue[]).map((item) => withPlaceholders(item, key));
   if (isRecord(value)) {
     const record = value["kind"] === "Table" && Array.isArray(value["rows"]) ? agelessTable(value) : value;
     return Object.fromEntries(
-      Object.entries(record).flatMap(([name, field]) => (field === undefined ? [] : [[name, marked(field, name)]])),
+      Object.entries(record).flatMap(([name, field]) =>
+        field === undefined ? [] : [[name, withPlaceholders(field, name)]],
+      ),
     );
   }
   if (key === "nodePort" || key === "healthCheckNodePort") {
@@ -141,29 +145,30 @@ function agelessTable(table: JsonObject): JsonObject {
   };
 }
 
-function firstDifference(
+export interface ValueDifference {
+  /** Such as `.spec.ports[0]`. */
+  readonly path: string;
+  readonly wanted: JsonValue | undefined;
+  readonly found: JsonValue | undefined;
+}
+
+export function* valueDifferences(
   wanted: JsonValue | undefined,
   found: JsonValue | undefined,
-  path: string,
-): string | undefined {
+  path = "",
+): Generator<ValueDifference, undefined> {
   if (Array.isArray(wanted) && Array.isArray(found)) {
     const [left, right] = path.endsWith(".managedFields")
       ? [sortedManagers(wanted as JsonValue[]), sortedManagers(found as JsonValue[])]
       : [wanted as JsonValue[], found as JsonValue[]];
     for (let i = 0; i < Math.max(left.length, right.length); i++) {
-      const difference = firstDifference(left[i], right[i], `${path}[${i}]`);
-      if (difference !== undefined) return difference;
+      yield* valueDifferences(left[i], right[i], `${path}[${i}]`);
     }
-    return undefined;
-  }
-  if (isRecord(wanted) && isRecord(found)) {
+  } else if (isRecord(wanted) && isRecord(found)) {
     for (const name of new Set([...Object.keys(wanted), ...Object.keys(found)])) {
-      const difference = firstDifference(wanted[name], found[name], `${path}.${name}`);
-      if (difference !== undefined) return difference;
+      yield* valueDifferences(wanted[name], found[name], `${path}.${name}`);
     }
-    return undefined;
-  }
-  return wanted === found ? undefined : `${path === "" ? "." : path}: ${shown(wanted)} -> ${shown(found)}`;
+  } else if (wanted !== found) yield { path, wanted, found };
 }
 
 function sortedManagers(entries: readonly JsonValue[]): readonly JsonValue[] {

@@ -1,0 +1,26 @@
+// Reads `known-differences.json`, and decides whether it explains a difference.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Area, Difference } from "./difference.ts";
+
+export interface KnownDifference {
+  readonly reason: string;
+  readonly area: Area;
+  /** Absent if any kind can show it. */
+  readonly kinds?: readonly string[];
+  /** Regular expressions, one of which must match the whole detail. */
+  readonly details: readonly string[];
+}
+
+export function readKnownDifferences(): readonly KnownDifference[] {
+  return JSON.parse(readFileSync(join(import.meta.dirname, "known-differences.json"), "utf8")) as KnownDifference[];
+}
+
+export function explanationOf(known: readonly KnownDifference[], difference: Difference): KnownDifference | undefined {
+  return known.find(
+    ({ area, kinds, details }) =>
+      area === difference.area &&
+      (kinds?.includes(difference.kind) ?? true) &&
+      details.some((pattern) => new RegExp(`^(?:${pattern})$`, "s").test(difference.detail)),
+  );
+}
