@@ -30,7 +30,7 @@ const rootEntries = [
   "test/scheduler/hollow-node-group.ts",
   "test/simulation/worker.ts",
   "test/support/master-child.ts",
-  "tools/{generate,reference}/*.ts",
+  "tools/reference/*.ts",
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/lint/{effects,layers,import-order}.js",
   "tools/monitoring/panels.ts",

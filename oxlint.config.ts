@@ -103,6 +103,7 @@ const apiServerFolders = [
   "tunnel",
   "identity",
   "request",
+  "generated",
 ];
 
 const typeScriptRules = [

@@ -1,5 +1,6 @@
 // Builds a program of etcd or Kubernetes as a dependency of an empty module, which selects the versions that the
 // program's own go.mod names.
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { downloadModule, go, localReplacements } from "./go-module.ts";
 
@@ -50,18 +51,34 @@ export function kubernetesProgram(name: string, version: string): DependencyProg
   };
 }
 
-/** @param mainPackage another package to build with the program's dependencies, such as `.` for sources in `scratch` */
+/** @param mainSource the Go source of another program to build instead, with the same dependencies */
 export async function buildDependency(
   program: DependencyProgram,
   { scratch, output, compilerFlags }: BuildOptions,
-  mainPackage = join(program.module, program.main),
+  mainSource?: string,
 ): Promise<void> {
-  const { module, version, siblingVersion, linkerFlags } = program;
+  const { module, version, main, siblingVersion, linkerFlags } = program;
   const siblings = await localReplacements(await downloadModule(`${module}@${version}`, scratch));
   const replacements = siblings.map((path) => `-replace=${path}=${path}@${siblingVersion}`);
   await go(scratch, "mod", "init", "peer");
   await go(scratch, "mod", "edit", `-require=${module}@${version}`, ...replacements);
+  const mainPackage = mainSource === undefined ? join(module, main) : await addModule(scratch, mainSource);
   const flags = ["-mod=mod", "-trimpath", `-ldflags=-s -w ${linkerFlags.join(" ")}`];
   if (compilerFlags !== undefined) flags.push(`-gcflags=${compilerFlags}`);
   await go(scratch, "build", ...flags, "-o", output, mainPackage);
+}
+
+/**
+ * Makes the source a dependency too. Imports in the main module would change the versions that Go selects, and Go
+ * would then compile every package again.
+ *
+ * @returns its package path
+ */
+async function addModule(scratch: string, source: string): Promise<string> {
+  const [path, folder] = ["triarch.invalid/program", join(scratch, "program")];
+  await mkdir(folder);
+  await writeFile(join(folder, "main.go"), source);
+  await go(folder, "mod", "init", path);
+  await go(scratch, "mod", "edit", `-require=${path}@v0.0.0`, `-replace=${path}=./program`);
+  return path;
 }

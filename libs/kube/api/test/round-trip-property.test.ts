@@ -48,7 +48,7 @@ t.test("every kind, JSON and protobuf", async (t) => {
   }
 });
 
-t.test("fields that protobuf does not carry are known", async (t) => {
+t.test("protobuf carries every field", async (t) => {
   const reachable = new Set<string>();
   const visit = (typeName: string): void => {
     if (reachable.has(typeName)) return;
@@ -61,13 +61,7 @@ t.test("fields that protobuf does not carry are known", async (t) => {
       .filter(({ name, protoPath }) => protoPath.length === 0 && name !== "apiVersion" && name !== "kind")
       .map(({ name }) => `${typeName.split(".").slice(-3).join(".")}.${name}`),
   );
-  // These are alpha in this version. The field numbers come from the next version, where they have a different shape.
-  t.same(without.sort(), [
-    "core.v1.NodeAllocatableResourceClaimStatus.resources",
-    "resource.v1.Device.nodeAllocatableResourceMappings",
-    "resource.v1.NodeAllocatableResourceMapping.allocationMultiplier",
-    "resource.v1.NodeAllocatableResourceMapping.capacityKey",
-  ]);
+  t.same(without, []);
 });
 
 function typesIn(value: ValueSchema): readonly string[] {
