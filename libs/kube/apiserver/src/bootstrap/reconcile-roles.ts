@@ -6,7 +6,8 @@ import { ruleOf } from "../identity/stored-roles.ts";
 import type { Registry } from "../registry/registry.ts";
 import { type Decide, StorageError } from "@triarch/api-storage/internal";
 import { resourceOf } from "./bootstrap.ts";
-import { autoUpdateAnnotation, defaultRbacObjects, rbacGroup, type RbacObject } from "./roles.ts";
+import { rbacGroup } from "./role-notation.ts";
+import { autoUpdateAnnotation, defaultRbacObjects, type RbacObject } from "./roles.ts";
 
 /**
  * Compares against the loaded caches and sends all writes at once, so they share consensus rounds and an unchanged
