@@ -2,7 +2,7 @@
 import { type CustomResourceColumnDefinition, isNumeric, type JsonValue, parseTime } from "@triarch/apimachinery";
 import { goMapJson } from "../apply/map-json.ts";
 import { ageText, nameOf } from "../tables/cells.ts";
-import { ageColumn, nameColumn } from "../tables/table.ts";
+import { ageDescription, nameColumn } from "../tables/columns.ts";
 import type { ColumnDefinition, KindTable } from "../schema/kind-table.ts";
 import type { Sparse } from "../validation/sparse.ts";
 import { parseJsonPath } from "./json-path.ts";
@@ -10,7 +10,7 @@ import { parseJsonPath } from "./json-path.ts";
 type Column = Sparse<CustomResourceColumnDefinition>;
 
 const ageOnly: readonly Column[] = [
-  { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp", description: ageColumn.description },
+  { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp", description: ageDescription },
 ];
 
 export function customTable(defined: readonly Column[]): KindTable {

@@ -4,22 +4,21 @@ import { storedAutoscalerVersion } from "../conversion/autoscaler-versions.ts";
 import { convertToVersion } from "../conversion/versions.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { ageOf, nameOf } from "./cells.ts";
-import { ageColumn, nameColumn, textColumn } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
 const metricsShownMax = 2;
 const unknown = "<unknown>";
 
-export const horizontalPodAutoscalerTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Reference", "The scale target."),
-    textColumn("Targets", "Current and target values of the metrics."),
-    textColumn("MinPods", "Minimum number of replicas."),
-    textColumn("MaxPods", "Maximum number of replicas."),
-    textColumn("Replicas", "Current number of replicas."),
-    ageColumn,
-  ],
+export const horizontalPodAutoscalerTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Reference: "The scale target.",
+    Targets: "Current and target values of the metrics.",
+    MinPods: "Minimum number of replicas.",
+    MaxPods: "Maximum number of replicas.",
+    Replicas: "Current number of replicas.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<HorizontalPodAutoscaler>(
       convertToVersion(object, storedAutoscalerVersion),

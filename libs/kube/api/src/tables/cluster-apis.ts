@@ -15,36 +15,35 @@ import {
 } from "@triarch/apimachinery";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { ageOf, ageText, nameOf, orNone } from "./cells.ts";
-import { ageColumn, countColumn, nameColumn, textColumn } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
 const unset = "<unset>";
 
-export const webhookConfigurationTable: KindTable = {
-  columns: [nameColumn, countColumn("Webhooks", "Number of webhooks."), ageColumn],
+export const webhookConfigurationTable: Printer = {
+  columns: { Name: nameDescription, Webhooks: "Number of webhooks.", Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), listAt(object, "webhooks").length, ageOf(object, nowMs)],
 };
 
-export const validatingPolicyTable: KindTable = {
-  columns: [
-    nameColumn,
-    countColumn("Validations", "Number of validations."),
-    textColumn("ParamKind", "Kind of the policy's parameters."),
-    ageColumn,
-  ],
+export const validatingPolicyTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Validations: "Number of validations.",
+    ParamKind: "Kind of the policy's parameters.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { validations = [], paramKind } = sparse<ValidatingAdmissionPolicySpec>(objectAt(object, "spec") ?? {});
     return [nameOf(object), validations.length, paramKindText(paramKind), ageOf(object, nowMs)];
   },
 };
 
-export const mutatingPolicyTable: KindTable = {
-  columns: [
-    nameColumn,
-    countColumn("Mutations", "Number of mutations."),
-    textColumn("ParamKind", "Kind of the policy's parameters."),
-    ageColumn,
-  ],
+export const mutatingPolicyTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Mutations: "Number of mutations.",
+    ParamKind: "Kind of the policy's parameters.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { mutations = [], paramKind } = sparse<MutatingAdmissionPolicySpec>(objectAt(object, "spec") ?? {});
     return [nameOf(object), mutations.length, paramKindText(paramKind), ageOf(object, nowMs)];
@@ -55,13 +54,13 @@ function paramKindText(paramKind: Sparse<ParamKind> | undefined): string {
   return paramKind === undefined ? unset : `${paramKind.apiVersion ?? ""}/${paramKind.kind ?? ""}`;
 }
 
-export const policyBindingTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("PolicyName", "Policy that is bound."),
-    textColumn("ParamRef", "Reference to the parameters."),
-    ageColumn,
-  ],
+export const policyBindingTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    PolicyName: "Policy that is bound.",
+    ParamRef: "Reference to the parameters.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { policyName = "", paramRef } = sparse<ValidatingAdmissionPolicyBindingSpec>(objectAt(object, "spec") ?? {});
     return [nameOf(object), policyName, paramRefText(paramRef ?? {}), ageOf(object, nowMs)];
@@ -83,15 +82,15 @@ function paramRefText({ name = "", namespace = "", selector }: Sparse<ParamRef>)
   return `&LabelSelector{MatchLabels:map[string]string{${matchLabels}},MatchExpressions:[]LabelSelectorRequirement{${matchExpressions}},}`;
 }
 
-export const flowSchemaTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("PriorityLevel", "Priority level of the matching requests."),
-    textColumn("MatchingPrecedence", "Matching order; the lowest value is tried first."),
-    textColumn("DistinguisherMethod", "How requests are divided into flows."),
-    ageColumn,
-    textColumn("MissingPL", "Whether the priority level is missing."),
-  ],
+export const flowSchemaTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    PriorityLevel: "Priority level of the matching requests.",
+    MatchingPrecedence: "Matching order; the lowest value is tried first.",
+    DistinguisherMethod: "How requests are divided into flows.",
+    Age: ageDescription,
+    MissingPL: "Whether the priority level is missing.",
+  },
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<FlowSchema>(object);
     const dangling = (status.conditions ?? []).find(({ type }) => type === "Dangling");
@@ -112,16 +111,16 @@ function precedenceOf(flowSchema: JsonObject): number {
   return sparse<FlowSchema>(flowSchema).spec?.matchingPrecedence ?? 0;
 }
 
-export const priorityLevelTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Type", "Whether requests are limited at all."),
-    textColumn("NominalConcurrencyShares", "Share of the server's concurrency."),
-    textColumn("Queues", "Number of queues."),
-    textColumn("HandSize", "Queues that one flow may use."),
-    textColumn("QueueLengthLimit", "Maximum length of a queue."),
-    ageColumn,
-  ],
+export const priorityLevelTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Type: "Whether requests are limited at all.",
+    NominalConcurrencyShares: "Share of the server's concurrency.",
+    Queues: "Number of queues.",
+    HandSize: "Queues that one flow may use.",
+    QueueLengthLimit: "Maximum length of a queue.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { type = "", limited } = sparse<PriorityLevelConfigurationSpec>(objectAt(object, "spec") ?? {});
     const queuing = limited?.limitResponse?.queuing;
@@ -137,13 +136,13 @@ export const priorityLevelTable: KindTable = {
   },
 };
 
-export const apiServiceTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Service", "The Service that serves it, or Local."),
-    textColumn("Available", "Whether the API is available."),
-    ageColumn,
-  ],
+export const apiServiceTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Service: "The Service that serves it, or Local.",
+    Available: "Whether the API is available.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<APIService>(object);
     const { service } = spec;
@@ -159,15 +158,15 @@ export const apiServiceTable: KindTable = {
   },
 };
 
-export const certificateSigningRequestTable: KindTable = {
-  columns: [
-    nameColumn,
-    ageColumn,
-    textColumn("SignerName", "Name of the requested signer."),
-    textColumn("Requestor", "The user who requested it."),
-    textColumn("RequestedDuration", "Requested validity of the certificate."),
-    textColumn("Condition", "Approval and issuance status."),
-  ],
+export const certificateSigningRequestTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Age: ageDescription,
+    SignerName: "Name of the requested signer.",
+    Requestor: "The user who requested it.",
+    RequestedDuration: "Requested validity of the certificate.",
+    Condition: "Approval and issuance status.",
+  },
   cells: (object, nowMs) => {
     const { spec = {} } = sparse<CertificateSigningRequest>(object);
     const seconds = spec.expirationSeconds;

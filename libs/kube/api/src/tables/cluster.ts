@@ -13,31 +13,30 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { ageOf, nameOf, sinceText } from "./cells.ts";
-import { ageColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
 const roleLabelPrefix = "node-role.kubernetes.io/";
 const roleLabel = "kubernetes.io/role";
-const dataColumn = textColumn("Data", "Number of keys.");
+const dataColumn = { Data: "Number of keys." };
 
-export const namespaceTable: KindTable = {
-  columns: [nameColumn, textColumn("Status", "Phase of the namespace."), ageColumn],
+export const namespaceTable: Printer = {
+  columns: { Name: nameDescription, Status: "Phase of the namespace.", Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), typed<Namespace>(object).status?.phase ?? "", ageOf(object, nowMs)],
 };
 
-export const nodeTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Status", "Whether the node is ready and schedulable."),
-    textColumn("Roles", "Roles of the node, from its labels."),
-    ageColumn,
-    textColumn("Version", "Version of the kubelet."),
-    wide(textColumn("Internal-IP", "Address inside the cluster.")),
-    wide(textColumn("External-IP", "Address outside the cluster.")),
-    wide(textColumn("OS-Image", "Operating system image that the node reports.")),
-    wide(textColumn("Kernel-Version", "Version of the kernel.")),
-    wide(textColumn("Container-Runtime", "Container runtime and its version.")),
-  ],
+export const nodeTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Status: "Whether the node is ready and schedulable.",
+    Roles: "Roles of the node, from its labels.",
+    Age: ageDescription,
+    Version: "Version of the kubelet.",
+    "Internal-IP": "Address inside the cluster.",
+    "External-IP": "Address outside the cluster.",
+    "OS-Image": "Operating system image that the node reports.",
+    "Kernel-Version": "Version of the kernel.",
+    "Container-Runtime": "Container runtime and its version.",
+  },
   cells: (object, nowMs) => {
     const { status } = typed<Node>(object);
     const info = status?.nodeInfo;
@@ -87,13 +86,13 @@ function orUnknown(text: string | undefined): string {
   return text === undefined || text === "" ? "<unknown>" : text;
 }
 
-export const configMapTable: KindTable = {
-  columns: [nameColumn, dataColumn, ageColumn],
+export const configMapTable: Printer = {
+  columns: { Name: nameDescription, ...dataColumn, Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), keys(object, "data") + keys(object, "binaryData"), ageOf(object, nowMs)],
 };
 
-export const secretTable: KindTable = {
-  columns: [nameColumn, textColumn("Type", "Type of the secret."), dataColumn, ageColumn],
+export const secretTable: Printer = {
+  columns: { Name: nameDescription, Type: "Type of the secret.", ...dataColumn, Age: ageDescription },
   cells: (object, nowMs) => [
     nameOf(object),
     typed<Secret>(object).type ?? "",
@@ -102,8 +101,8 @@ export const secretTable: KindTable = {
   ],
 };
 
-export const serviceAccountTable: KindTable = {
-  columns: [nameColumn, ageColumn],
+export const serviceAccountTable: Printer = {
+  columns: { Name: nameDescription, Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), ageOf(object, nowMs)],
 };
 
@@ -111,18 +110,18 @@ function keys(object: JsonObject, field: string): number {
   return Object.keys(objectAt(object, field) ?? {}).length;
 }
 
-export const leaseTable: KindTable = {
-  columns: [nameColumn, textColumn("Holder", "Identity of the lease holder."), ageColumn],
+export const leaseTable: Printer = {
+  columns: { Name: nameDescription, Holder: "Identity of the lease holder.", Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), typed<Lease>(object).spec?.holderIdentity ?? "", ageOf(object, nowMs)],
 };
 
-export const componentStatusTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Status", "Whether the component is healthy."),
-    textColumn("Message", "Message of the health check."),
-    textColumn("Error", "The error of the health check."),
-  ],
+export const componentStatusTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Status: "Whether the component is healthy.",
+    Message: "Message of the health check.",
+    Error: "The error of the health check.",
+  },
   cells: (object) => {
     const healthy = (typed<ComponentStatus>(object).conditions ?? []).find(({ type }) => type === "Healthy");
     const state = healthy === undefined ? "Unknown" : healthy.status === "True" ? "Healthy" : "Unhealthy";
@@ -130,19 +129,19 @@ export const componentStatusTable: KindTable = {
   },
 };
 
-export const eventTable: KindTable = {
-  columns: [
-    textColumn("Last Seen", "Time since the event last occurred."),
-    textColumn("Type", "Normal or Warning."),
-    textColumn("Reason", "Machine-readable reason for the event."),
-    textColumn("Object", "The object that the event is about."),
-    wide(textColumn("Subobject", "The part of the object that the event is about.")),
-    wide(textColumn("Source", "The component that reported the event.")),
-    textColumn("Message", "Human-readable description of the event."),
-    wide(textColumn("First Seen", "Time since the event first occurred.")),
-    wide(textColumn("Count", "Number of occurrences.")),
-    wide(nameColumn),
-  ],
+export const eventTable: Printer = {
+  columns: {
+    "Last Seen": "Time since the event last occurred.",
+    Type: "Normal or Warning.",
+    Reason: "Machine-readable reason for the event.",
+    Object: "The object that the event is about.",
+    Subobject: "The part of the object that the event is about.",
+    Source: "The component that reported the event.",
+    Message: "Human-readable description of the event.",
+    "First Seen": "Time since the event first occurred.",
+    Count: "Number of occurrences.",
+    Name: nameDescription,
+  },
   cells: (object, nowMs) => {
     const event = commonEvent(object);
     const first = sinceText(event.firstTime ?? event.eventTime, nowMs);

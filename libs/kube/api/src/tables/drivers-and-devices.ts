@@ -9,20 +9,19 @@ import {
 } from "@triarch/apimachinery";
 import { sparse } from "../validation/sparse.ts";
 import { ageOf, nameOf, orNone } from "./cells.ts";
-import { ageColumn, flagColumn, nameColumn, textColumn } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
-export const csiDriverTable: KindTable = {
-  columns: [
-    nameColumn,
-    flagColumn("AttachRequired", "Whether volumes must be attached before they are mounted."),
-    flagColumn("PodInfoOnMount", "Whether the driver receives pod information on mount."),
-    flagColumn("StorageCapacity", "Whether the driver reports storage capacity."),
-    textColumn("TokenRequests", "Audiences of the service account tokens that the driver receives."),
-    flagColumn("RequiresRepublish", "Whether volumes are published again periodically."),
-    textColumn("Modes", "Supported volume lifecycle modes."),
-    ageColumn,
-  ],
+export const csiDriverTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    AttachRequired: "Whether volumes must be attached before they are mounted.",
+    PodInfoOnMount: "Whether the driver receives pod information on mount.",
+    StorageCapacity: "Whether the driver reports storage capacity.",
+    TokenRequests: "Audiences of the service account tokens that the driver receives.",
+    RequiresRepublish: "Whether volumes are published again periodically.",
+    Modes: "Supported volume lifecycle modes.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const spec = sparse<CSIDriverSpec>(objectAt(object, "spec") ?? {});
     const audiences = (spec.tokenRequests ?? []).map(({ audience = "" }) => audience);
@@ -39,15 +38,15 @@ export const csiDriverTable: KindTable = {
   },
 };
 
-export const volumeAttachmentTable: KindTable = {
-  columns: [
-    nameColumn,
-    { ...textColumn("Attacher", "Driver that attaches the volume."), format: "name" },
-    textColumn("PV", "Volume that is attached."),
-    textColumn("Node", "Node that it is attached to."),
-    flagColumn("Attached", "Whether the volume is attached."),
-    ageColumn,
-  ],
+export const volumeAttachmentTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Attacher: "Driver that attaches the volume.",
+    PV: "Volume that is attached.",
+    Node: "Node that it is attached to.",
+    Attached: "Whether the volume is attached.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<VolumeAttachment>(object);
     return [
@@ -61,8 +60,8 @@ export const volumeAttachmentTable: KindTable = {
   },
 };
 
-export const volumeAttributesClassTable: KindTable = {
-  columns: [nameColumn, textColumn("DriverName", "Driver that the attributes apply to."), ageColumn],
+export const volumeAttributesClassTable: Printer = {
+  columns: { Name: nameDescription, DriverName: "Driver that the attributes apply to.", Age: ageDescription },
   cells: (object, nowMs) => [
     nameOf(object),
     sparse<VolumeAttributesClass>(object).driverName ?? "",
@@ -71,27 +70,27 @@ export const volumeAttributesClassTable: KindTable = {
 };
 
 /** The table of kinds that show only name and age. */
-export const namedTable: KindTable = {
-  columns: [nameColumn, ageColumn],
+export const namedTable: Printer = {
+  columns: { Name: nameDescription, Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), ageOf(object, nowMs)],
 };
 
-export const resourceSliceTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Node", "Node that has the devices."),
-    textColumn("Driver", "Driver of the devices."),
-    textColumn("Pool", "Pool that they belong to."),
-    ageColumn,
-  ],
+export const resourceSliceTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Node: "Node that has the devices.",
+    Driver: "Driver of the devices.",
+    Pool: "Pool that they belong to.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { nodeName = "", driver = "", pool = {} } = sparse<ResourceSliceSpec>(objectAt(object, "spec") ?? {});
     return [nameOf(object), nodeName, driver, pool.name ?? "", ageOf(object, nowMs)];
   },
 };
 
-export const resourceClaimTable: KindTable = {
-  columns: [nameColumn, textColumn("State", "Allocation state of the claim."), ageColumn],
+export const resourceClaimTable: Printer = {
+  columns: { Name: nameDescription, State: "Allocation state of the claim.", Age: ageDescription },
   cells: (object, nowMs) => {
     const { metadata, status = {} } = sparse<ResourceV1ResourceClaim>(object);
     const deleted = metadata?.deletionTimestamp !== undefined;

@@ -11,21 +11,20 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { ageOf, labelsText, listText, nameOf, orNone, selectorText } from "./cells.ts";
-import { ageColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
 const hostsMax = 3;
 
-export const serviceTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Type", "Type of the Service."),
-    textColumn("Cluster-IP", "Address inside the cluster."),
-    textColumn("External-IP", "Addresses outside the cluster."),
-    textColumn("Port(s)", "Ports, with node ports after a colon."),
-    ageColumn,
-    wide(textColumn("Selector", "Label selector of the Service's pods.")),
-  ],
+export const serviceTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Type: "Type of the Service.",
+    "Cluster-IP": "Address inside the cluster.",
+    "External-IP": "Addresses outside the cluster.",
+    "Port(s)": "Ports, with node ports after a colon.",
+    Age: ageDescription,
+    Selector: "Label selector of the Service's pods.",
+  },
   cells: (object, nowMs) => {
     const { spec } = typed<Service>(object);
     const ports = (spec?.ports ?? []).map(({ port, nodePort = 0, protocol = "TCP" }) =>
@@ -67,8 +66,8 @@ function balancersText(balancers: readonly { readonly ip?: string; readonly host
     .join(",");
 }
 
-export const endpointsTable: KindTable = {
-  columns: [nameColumn, textColumn("Endpoints", "Addresses that are ready."), ageColumn],
+export const endpointsTable: Printer = {
+  columns: { Name: nameDescription, Endpoints: "Addresses that are ready.", Age: ageDescription },
   cells: (object, nowMs) => {
     const addresses = (typed<Endpoints>(object).subsets ?? []).flatMap(({ addresses = [], ports = [] }) =>
       ports.length === 0
@@ -84,14 +83,14 @@ function hostPort(ip: string, port: number): string {
   return ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
 }
 
-export const endpointSliceTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("AddressType", "Family of the addresses."),
-    textColumn("Ports", "Ports of every endpoint."),
-    textColumn("Endpoints", "Addresses of the endpoints."),
-    ageColumn,
-  ],
+export const endpointSliceTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    AddressType: "Family of the addresses.",
+    Ports: "Ports of every endpoint.",
+    Endpoints: "Addresses of the endpoints.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { addressType, ports = [], endpoints = [] } = typed<EndpointSlice>(object);
     const numbers = ports.map(({ port, name }) => (port === undefined ? (name ?? "*") : String(port)));
@@ -106,15 +105,15 @@ export const endpointSliceTable: KindTable = {
   },
 };
 
-export const ingressTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Class", "Class of the controller that serves it."),
-    textColumn("Hosts", "Host names of the rules."),
-    textColumn("Address", "Addresses of the load balancer."),
-    textColumn("Ports", "Ports that are open."),
-    ageColumn,
-  ],
+export const ingressTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Class: "Class of the controller that serves it.",
+    Hosts: "Host names of the rules.",
+    Address: "Addresses of the load balancer.",
+    Ports: "Ports that are open.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<Ingress>(object);
     return [
@@ -137,12 +136,12 @@ function hostsText(rules: readonly IngressRule[]): string {
   return isCut ? `${hosts} + ${rules.length - hostsMax} more...` : hosts;
 }
 
-export const networkPolicyTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Pod-Selector", "Label selector of the pods that the policy applies to."),
-    ageColumn,
-  ],
+export const networkPolicyTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    "Pod-Selector": "Label selector of the pods that the policy applies to.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => [
     nameOf(object),
     selectorText(typed<NetworkPolicy>(object).spec?.podSelector ?? {}),
@@ -150,8 +149,8 @@ export const networkPolicyTable: KindTable = {
   ],
 };
 
-export const serviceCidrTable: KindTable = {
-  columns: [nameColumn, textColumn("CIDRs", "Ranges of service addresses."), ageColumn],
+export const serviceCidrTable: Printer = {
+  columns: { Name: nameDescription, CIDRs: "Ranges of service addresses.", Age: ageDescription },
   cells: (object, nowMs) => [
     nameOf(object),
     (typed<ServiceCIDR>(object).spec?.cidrs ?? []).join(","),
@@ -160,8 +159,8 @@ export const serviceCidrTable: KindTable = {
 };
 
 /** Rows have an age cell without a matching column, as in the recorded Kubernetes response. */
-export const ipAddressTable: KindTable = {
-  columns: [nameColumn, textColumn("ParentRef", "What the address is allocated to.")],
+export const ipAddressTable: Printer = {
+  columns: { Name: nameDescription, ParentRef: "What the address is allocated to." },
   cells: (object, nowMs) => {
     const { group = "", resource = "", namespace = "", name = "" } = typed<IPAddress>(object).spec?.parentRef ?? {};
     const kind = (group === "" ? resource : `${resource}.${group}`).toLowerCase();

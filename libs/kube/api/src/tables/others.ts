@@ -1,4 +1,4 @@
-// Tables of the remaining kinds, and the default table.
+// Tables of the remaining kinds.
 import {
   type CSINode,
   defaultStorageAnnotations,
@@ -19,19 +19,9 @@ import {
 } from "@triarch/apimachinery";
 import { lookupTable } from "@triarch/base";
 import { ageOf, nameOf, orNone } from "./cells.ts";
-import { ageColumn, countColumn, flagColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
 const defaultIngressAnnotation = "ingressclass.kubernetes.io/is-default-class";
-
-/** Kinds without columns of their own, custom resources among them. */
-export const plainTable: KindTable = {
-  columns: [
-    nameColumn,
-    { name: "Created At", type: "date", format: "", description: "When the object was created.", priority: 0 },
-  ],
-  cells: (object) => [nameOf(object), textAt(objectAt(object, "metadata"), "creationTimestamp")],
-};
 
 const accessModes: Readonly<Record<string, string>> = lookupTable({
   ReadWriteOnce: "RWO",
@@ -54,26 +44,26 @@ function classOf(object: JsonObject): string {
   return typeof named === "string" ? named : textAt(objectAt(object, "spec"), "storageClassName");
 }
 
-const volumeModeColumn = wide(textColumn("VolumeMode", "File system or raw block device."));
-const attributesColumn = textColumn("VolumeAttributesClass", "Class of the volume's attributes.");
-const storageClassColumn = textColumn("StorageClass", "Class the storage is from.");
-const capacityColumn = textColumn("Capacity", "Size of the storage.");
-const modesColumn = textColumn("Access Modes", "How the storage can be mounted.");
+const volumeModeColumn = { VolumeMode: "File system or raw block device." };
+const attributesColumn = { VolumeAttributesClass: "Class of the volume's attributes." };
+const storageClassColumn = { StorageClass: "Class the storage is from." };
+const capacityColumn = { Capacity: "Size of the storage." };
+const modesColumn = { "Access Modes": "How the storage can be mounted." };
 
-export const persistentVolumeTable: KindTable = {
-  columns: [
-    nameColumn,
-    capacityColumn,
-    modesColumn,
-    textColumn("Reclaim Policy", "Reclaim policy of the volume."),
-    textColumn("Status", "Phase of the volume."),
-    textColumn("Claim", "Claim it is bound to."),
-    storageClassColumn,
-    attributesColumn,
-    textColumn("Reason", "Why the volume is in its phase."),
-    ageColumn,
-    volumeModeColumn,
-  ],
+export const persistentVolumeTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    ...capacityColumn,
+    ...modesColumn,
+    "Reclaim Policy": "Reclaim policy of the volume.",
+    Status: "Phase of the volume.",
+    Claim: "Claim it is bound to.",
+    ...storageClassColumn,
+    ...attributesColumn,
+    Reason: "Why the volume is in its phase.",
+    Age: ageDescription,
+    ...volumeModeColumn,
+  },
   cells: (object, nowMs) => {
     const { spec, status, metadata } = typed<PersistentVolume>(object);
     const claim = spec?.claimRef === undefined ? "" : `${spec.claimRef.namespace ?? ""}/${spec.claimRef.name ?? ""}`;
@@ -93,18 +83,18 @@ export const persistentVolumeTable: KindTable = {
   },
 };
 
-export const persistentVolumeClaimTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Status", "Phase of the claim."),
-    textColumn("Volume", "Volume it is bound to."),
-    capacityColumn,
-    modesColumn,
-    storageClassColumn,
-    attributesColumn,
-    ageColumn,
-    volumeModeColumn,
-  ],
+export const persistentVolumeClaimTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Status: "Phase of the claim.",
+    Volume: "Volume it is bound to.",
+    ...capacityColumn,
+    ...modesColumn,
+    ...storageClassColumn,
+    ...attributesColumn,
+    Age: ageDescription,
+    ...volumeModeColumn,
+  },
   cells: (object, nowMs) => {
     const { spec, status, metadata } = typed<PersistentVolumeClaim>(object);
     const bound = (spec?.volumeName ?? "") !== "";
@@ -122,14 +112,14 @@ export const persistentVolumeClaimTable: KindTable = {
   },
 };
 
-export const disruptionBudgetTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Min Available", "Minimum number of available pods."),
-    textColumn("Max Unavailable", "Maximum number of unavailable pods."),
-    countColumn("Allowed Disruptions", "Number of disruptions currently allowed."),
-    ageColumn,
-  ],
+export const disruptionBudgetTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    "Min Available": "Minimum number of available pods.",
+    "Max Unavailable": "Maximum number of unavailable pods.",
+    "Allowed Disruptions": "Number of disruptions currently allowed.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<PodDisruptionBudget>(object);
     const allowed = status?.disruptionsAllowed ?? 0;
@@ -148,13 +138,13 @@ function nameText(object: JsonObject, isDefault: boolean): string {
   return isDefault ? `${nameOf(object)} (default)` : nameOf(object);
 }
 
-export const ingressClassTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Controller", "Controller that serves the class."),
-    textColumn("Parameters", "Object that configures it."),
-    ageColumn,
-  ],
+export const ingressClassTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Controller: "Controller that serves the class.",
+    Parameters: "Object that configures it.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { metadata, spec } = typed<IngressClass>(object);
     const { controller = "", parameters } = spec ?? {};
@@ -166,15 +156,15 @@ export const ingressClassTable: KindTable = {
 };
 
 /** The table of RoleBindings and ClusterRoleBindings. */
-export const roleBindingTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Role", "Role that is granted."),
-    ageColumn,
-    wide(textColumn("Users", "Users it is granted to.")),
-    wide(textColumn("Groups", "Groups it is granted to.")),
-    wide(textColumn("ServiceAccounts", "Service accounts it is granted to.")),
-  ],
+export const roleBindingTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Role: "Role that is granted.",
+    Age: ageDescription,
+    Users: "Users it is granted to.",
+    Groups: "Groups it is granted to.",
+    ServiceAccounts: "Service accounts it is granted to.",
+  },
   cells: (object, nowMs) => {
     const { subjects = [] } = typed<RoleBinding>(object);
     const roleRef = objectAt(object, "roleRef");
@@ -188,15 +178,15 @@ export const roleBindingTable: KindTable = {
   },
 };
 
-export const storageClassTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Provisioner", "Provisioner of the volumes."),
-    textColumn("ReclaimPolicy", "Reclaim policy of the class's volumes."),
-    textColumn("VolumeBindingMode", "When volumes are provisioned and bound."),
-    textColumn("AllowVolumeExpansion", "Whether volumes can be expanded."),
-    ageColumn,
-  ],
+export const storageClassTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Provisioner: "Provisioner of the volumes.",
+    ReclaimPolicy: "Reclaim policy of the class's volumes.",
+    VolumeBindingMode: "When volumes are provisioned and bound.",
+    AllowVolumeExpansion: "Whether volumes can be expanded.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { metadata, provisioner, reclaimPolicy, volumeBindingMode, allowVolumeExpansion } =
       typed<StorageClass>(object);
@@ -213,26 +203,26 @@ export const storageClassTable: KindTable = {
   },
 };
 
-export const csiNodeTable: KindTable = {
-  columns: [nameColumn, countColumn("Drivers", "CSI drivers on the node."), ageColumn],
+export const csiNodeTable: Printer = {
+  columns: { Name: nameDescription, Drivers: "CSI drivers on the node.", Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), (typed<CSINode>(object).spec?.drivers ?? []).length, ageOf(object, nowMs)],
 };
 
-export const priorityClassTable: KindTable = {
-  columns: [
-    nameColumn,
-    countColumn("Value", "Priority of the class's pods."),
-    flagColumn("Global-Default", "Whether this is the default priority class."),
-    ageColumn,
-    textColumn("PreemptionPolicy", "Whether its pods may preempt others."),
-  ],
+export const priorityClassTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Value: "Priority of the class's pods.",
+    "Global-Default": "Whether this is the default priority class.",
+    Age: ageDescription,
+    PreemptionPolicy: "Whether its pods may preempt others.",
+  },
   cells: (object, nowMs) => {
     const { value, globalDefault, preemptionPolicy } = typed<PriorityClass>(object);
     return [nameOf(object), value ?? 0, globalDefault ?? false, ageOf(object, nowMs), preemptionPolicy ?? ""];
   },
 };
 
-export const runtimeClassTable: KindTable = {
-  columns: [nameColumn, textColumn("Handler", "Runtime handler of the class."), ageColumn],
+export const runtimeClassTable: Printer = {
+  columns: { Name: nameDescription, Handler: "Runtime handler of the class.", Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), typed<RuntimeClass>(object).handler, ageOf(object, nowMs)],
 };

@@ -9,21 +9,20 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { ageOf, ageText, holds, nameOf, orNone } from "./cells.ts";
-import { ageColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
-export const podTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Ready", "Ready containers out of the total."),
-    textColumn("Status", "Aggregate status of the pod's containers."),
-    textColumn("Restarts", "Number of container restarts, and the time since the last one."),
-    ageColumn,
-    wide(textColumn("IP", "Address of the pod.")),
-    wide(textColumn("Node", "Node the pod is bound to.")),
-    wide(textColumn("Nominated Node", "Node on which other pods are being preempted for this pod.")),
-    wide(textColumn("Readiness Gates", "Satisfied readiness gates out of the total.")),
-  ],
+export const podTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Ready: "Ready containers out of the total.",
+    Status: "Aggregate status of the pod's containers.",
+    Restarts: "Number of container restarts, and the time since the last one.",
+    Age: ageDescription,
+    IP: "Address of the pod.",
+    Node: "Node the pod is bound to.",
+    "Nominated Node": "Node on which other pods are being preempted for this pod.",
+    "Readiness Gates": "Satisfied readiness gates out of the total.",
+  },
   cells: (object, nowMs) => {
     const pod = typed<Pod>(object);
     const { ready, total, reason, restarts, lastRestartMs } = podSummary(object);

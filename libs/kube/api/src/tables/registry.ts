@@ -22,6 +22,7 @@ import {
   secretTable,
   serviceAccountTable,
 } from "./cluster.ts";
+import { plainTable, type Printer, withGeneratedColumns } from "./columns.ts";
 import {
   csiDriverTable,
   namedTable,
@@ -45,7 +46,6 @@ import {
   ingressClassTable,
   persistentVolumeClaimTable,
   persistentVolumeTable,
-  plainTable,
   priorityClassTable,
   roleBindingTable,
   runtimeClassTable,
@@ -69,7 +69,7 @@ import {
   statefulSetTable,
 } from "./workloads.ts";
 
-const tables: Readonly<Record<string, KindTable>> = {
+const printers: Readonly<Record<string, Printer>> = {
   "/componentstatuses": componentStatusTable,
   "/configmaps": configMapTable,
   "/endpoints": endpointsTable,
@@ -128,8 +128,16 @@ const tables: Readonly<Record<string, KindTable>> = {
   "storage.k8s.io/volumeattributesclasses": volumeAttributesClassTable,
 };
 
+/** The tables that have been used. It has at most one for each printer. */
+const tables = new Map<string, KindTable>();
+
 /** The kind's own table, or the plain one with name and time of creation. */
 export function tableFor({ group, resource, custom }: ResourceName & Pick<ResourceInfo, "custom">): KindTable {
   if (custom !== undefined) return custom.table;
-  return tables[`${group}/${resource}`] ?? plainTable;
+  const key = `${group}/${resource}`;
+  const printer = printers[key];
+  if (printer === undefined) return plainTable;
+  const table = tables.get(key) ?? withGeneratedColumns(key, printer);
+  tables.set(key, table);
+  return table;
 }

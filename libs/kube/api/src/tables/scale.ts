@@ -2,16 +2,15 @@
 import type { Scale } from "@triarch/apimachinery";
 import { sparse } from "../validation/sparse.ts";
 import { ageOf, nameOf } from "./cells.ts";
-import { ageColumn, countColumn, nameColumn } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
-export const scaleTable: KindTable = {
-  columns: [
-    nameColumn,
-    countColumn("Desired", "The desired number of pods."),
-    countColumn("Available", "The observed number of pods."),
-    ageColumn,
-  ],
+export const scaleTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Desired: "The desired number of pods.",
+    Available: "The observed number of pods.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { spec = {}, status = {} } = sparse<Scale>(object);
     return [nameOf(object), spec.replicas ?? 0, status.replicas ?? 0, ageOf(object, nowMs)];

@@ -2,7 +2,7 @@
 // request, its metadata, the whole object or neither.
 import { isObject, type JsonObject, type JsonValue, objectAt } from "@triarch/apimachinery";
 import { templateGenerationAnnotation } from "../structure/field-annotations.ts";
-import type { ColumnDefinition, KindTable } from "../schema/kind-table.ts";
+import type { KindTable } from "../schema/kind-table.ts";
 
 export type IncludeObject = "None" | "Metadata" | "Object";
 
@@ -64,30 +64,3 @@ function withoutTemplateGeneration(metadata: JsonObject): JsonObject {
   const kept = Object.entries(annotations).filter(([key]) => key !== templateGenerationAnnotation);
   return kept.length === 0 ? rest : { ...rest, annotations: Object.fromEntries(kept) };
 }
-
-export const nameColumn: ColumnDefinition = {
-  name: "Name",
-  type: "string",
-  format: "name",
-  description: "Name of the object, unique for its kind within a namespace.",
-  priority: 0,
-};
-
-export function textColumn(name: string, description: string): ColumnDefinition {
-  return { name, type: "string", format: "", description, priority: 0 };
-}
-
-export function countColumn(name: string, description: string): ColumnDefinition {
-  return { name, type: "integer", format: "", description, priority: 0 };
-}
-
-export function flagColumn(name: string, description: string): ColumnDefinition {
-  return { name, type: "boolean", format: "", description, priority: 0 };
-}
-
-/** The same column, shown only with `-o wide`. */
-export function wide(column: ColumnDefinition): ColumnDefinition {
-  return { ...column, priority: 1 };
-}
-
-export const ageColumn: ColumnDefinition = textColumn("Age", "Time since the object was created.");

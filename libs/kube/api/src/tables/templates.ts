@@ -8,30 +8,29 @@ import {
 } from "@triarch/apimachinery";
 import { ageOf, containersText, imagesText, labelsText, nameOf } from "./cells.ts";
 import { replicaCells } from "./workloads.ts";
-import { ageColumn, countColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
-const containersColumn = textColumn("Containers", "Names of the template's containers.");
-const imagesColumn = textColumn("Images", "Images of the template's containers.");
+const containersColumn = { Containers: "Names of the template's containers." };
+const imagesColumn = { Images: "Images of the template's containers." };
 
-export const replicationControllerTable: KindTable = {
-  columns: [
-    nameColumn,
-    countColumn("Desired", "The desired number of pods."),
-    countColumn("Current", "Pods that exist."),
-    countColumn("Ready", "Pods that are ready."),
-    ageColumn,
-    wide(containersColumn),
-    wide(imagesColumn),
-    wide(textColumn("Selector", "Label selector of the pods.")),
-  ],
+export const replicationControllerTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Desired: "The desired number of pods.",
+    Current: "Pods that exist.",
+    Ready: "Pods that are ready.",
+    Age: ageDescription,
+    ...containersColumn,
+    ...imagesColumn,
+    Selector: "Label selector of the pods.",
+  },
   cells: (object, nowMs) => {
     return [...replicaCells(object, nowMs), labelsText(typed<ReplicationController>(object).spec?.selector)];
   },
 };
 
-export const podTemplateTable: KindTable = {
-  columns: [nameColumn, containersColumn, imagesColumn, textColumn("Pod Labels", "Labels that its pods get.")],
+export const podTemplateTable: Printer = {
+  columns: { Name: nameDescription, ...containersColumn, ...imagesColumn, "Pod Labels": "Labels that its pods get." },
   cells: (object) => {
     const { template } = typed<PodTemplate>(object);
     const containers = template?.spec?.containers;
@@ -39,13 +38,13 @@ export const podTemplateTable: KindTable = {
   },
 };
 
-export const controllerRevisionTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Controller", "The controller that owns the revision."),
-    textColumn("Revision", "Revision number; the newest is the highest."),
-    ageColumn,
-  ],
+export const controllerRevisionTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Controller: "The controller that owns the revision.",
+    Revision: "Revision number; the newest is the highest.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { metadata, revision } = typed<ControllerRevision>(object);
     const owner = (metadata?.ownerReferences ?? []).find(({ controller }) => controller === true);
@@ -65,13 +64,13 @@ function ownerText({ apiVersion, kind, name }: Owner): string {
   return `${kind.toLowerCase()}${group}/${name}`;
 }
 
-export const resourceQuotaTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Request", "Usage and quota of requests and object counts."),
-    textColumn("Limit", "Usage and quota of limits."),
-    ageColumn,
-  ],
+export const resourceQuotaTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Request: "Usage and quota of requests and object counts.",
+    Limit: "Usage and quota of limits.",
+    Age: ageDescription,
+  },
   cells: (object, nowMs) => {
     const { status } = typed<ResourceQuota>(object);
     const names = Object.keys(status?.hard ?? {}).sort();

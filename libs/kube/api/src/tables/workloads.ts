@@ -23,26 +23,25 @@ import {
   selectorText,
   sinceText,
 } from "./cells.ts";
-import { ageColumn, countColumn, flagColumn, nameColumn, textColumn, wide } from "./table.ts";
-import type { ColumnDefinition, KindTable } from "../schema/kind-table.ts";
+import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
-const containersColumn = wide(textColumn("Containers", "Names of the template's containers."));
-const imagesColumn = wide(textColumn("Images", "Images of the template's containers."));
-const selectorColumn = wide(textColumn("Selector", "Label selector of the pods."));
-const desiredColumn = countColumn("Desired", "The desired number of pods.");
-const currentColumn = countColumn("Current", "Pods that exist.");
-const readyCountColumn = countColumn("Ready", "Pods that are ready.");
-const templateColumns: readonly ColumnDefinition[] = [containersColumn, imagesColumn, selectorColumn];
+const containersColumn = { Containers: "Names of the template's containers." };
+const imagesColumn = { Images: "Images of the template's containers." };
+const selectorColumn = { Selector: "Label selector of the pods." };
+const desiredColumn = { Desired: "The desired number of pods." };
+const currentColumn = { Current: "Pods that exist." };
+const readyCountColumn = { Ready: "Pods that are ready." };
+const templateColumns = { ...containersColumn, ...imagesColumn, ...selectorColumn };
 
-export const deploymentTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Ready", "Ready pods out of the desired number."),
-    textColumn("Up-to-date", "Pods created from the latest template."),
-    textColumn("Available", "Pods ready for at least minReadySeconds."),
-    ageColumn,
+export const deploymentTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Ready: "Ready pods out of the desired number.",
+    "Up-to-date": "Pods created from the latest template.",
+    Available: "Pods ready for at least minReadySeconds.",
+    Age: ageDescription,
     ...templateColumns,
-  ],
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<Deployment>(object);
     const containers = spec?.template?.spec?.containers;
@@ -74,25 +73,32 @@ export function replicaCells(object: JsonObject, nowMs: number): readonly JsonVa
   ];
 }
 
-export const replicaSetTable: KindTable = {
-  columns: [nameColumn, desiredColumn, currentColumn, readyCountColumn, ageColumn, ...templateColumns],
+export const replicaSetTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    ...desiredColumn,
+    ...currentColumn,
+    ...readyCountColumn,
+    Age: ageDescription,
+    ...templateColumns,
+  },
   cells: (object, nowMs) => {
     return [...replicaCells(object, nowMs), selectorText(typed<ReplicaSet>(object).spec?.selector)];
   },
 };
 
-export const daemonSetTable: KindTable = {
-  columns: [
-    nameColumn,
-    desiredColumn,
-    currentColumn,
-    readyCountColumn,
-    countColumn("Up-to-date", "Nodes whose pod was created from the latest template."),
-    countColumn("Available", "Nodes whose pod is available."),
-    textColumn("Node Selector", "Labels of the nodes that get a pod."),
-    ageColumn,
+export const daemonSetTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    ...desiredColumn,
+    ...currentColumn,
+    ...readyCountColumn,
+    "Up-to-date": "Nodes whose pod was created from the latest template.",
+    Available: "Nodes whose pod is available.",
+    "Node Selector": "Labels of the nodes that get a pod.",
+    Age: ageDescription,
     ...templateColumns,
-  ],
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<DaemonSet>(object);
     const podSpec = spec?.template?.spec;
@@ -112,14 +118,14 @@ export const daemonSetTable: KindTable = {
   },
 };
 
-export const statefulSetTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Ready", "Ready pods out of the desired number."),
-    ageColumn,
-    containersColumn,
-    imagesColumn,
-  ],
+export const statefulSetTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Ready: "Ready pods out of the desired number.",
+    Age: ageDescription,
+    ...containersColumn,
+    ...imagesColumn,
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<StatefulSet>(object);
     const containers = spec?.template?.spec?.containers;
@@ -128,15 +134,15 @@ export const statefulSetTable: KindTable = {
   },
 };
 
-export const jobTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Status", "Status of the Job."),
-    textColumn("Completions", "Succeeded pods out of the desired completions."),
-    textColumn("Duration", "How long the Job has run or ran."),
-    ageColumn,
+export const jobTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Status: "Status of the Job.",
+    Completions: "Succeeded pods out of the desired completions.",
+    Duration: "How long the Job has run or ran.",
+    Age: ageDescription,
     ...templateColumns,
-  ],
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<Job>(object);
     const containers = spec?.template?.spec?.containers;
@@ -173,17 +179,17 @@ function durationText(startTime: string | undefined, completionTime: string | un
   return ageText(end - start);
 }
 
-export const cronJobTable: KindTable = {
-  columns: [
-    nameColumn,
-    textColumn("Schedule", "The schedule in cron format."),
-    textColumn("Timezone", "Time zone of the schedule."),
-    flagColumn("Suspend", "Whether the schedule is suspended."),
-    countColumn("Active", "Number of active Jobs."),
-    textColumn("Last Schedule", "Time since the last Job was scheduled."),
-    ageColumn,
+export const cronJobTable: Printer = {
+  columns: {
+    Name: nameDescription,
+    Schedule: "The schedule in cron format.",
+    Timezone: "Time zone of the schedule.",
+    Suspend: "Whether the schedule is suspended.",
+    Active: "Number of active Jobs.",
+    "Last Schedule": "Time since the last Job was scheduled.",
+    Age: ageDescription,
     ...templateColumns,
-  ],
+  },
   cells: (object, nowMs) => {
     const { spec, status } = typed<CronJob>(object);
     const jobSpec = spec?.jobTemplate?.spec;
