@@ -5,7 +5,7 @@ import { apiTypes } from "../../tools/generate/api-types.ts";
 import { defaultRoles } from "../../tools/generate/default-roles.ts";
 import { discoveredResources } from "../../tools/generate/discovered-resources.ts";
 import type { Definition, GoField, ReleaseFacts } from "../../tools/generate/facts.ts";
-import { withoutProse } from "../../tools/kubernetes/record/without-prose.ts";
+import { parseWithoutProse } from "../../tools/kubernetes/record/without-prose.ts";
 import { kubernetesProgram } from "../../tools/test/programs/go-dependency.ts";
 
 const widget = "io.k8s.api.toys.v1.Widget";
@@ -89,7 +89,7 @@ t.test("a rule that the notation would change is an error", async (t) => {
 t.test("descriptions are removed, but not a field of that name", async (t) => {
   const described = { type: "string", description: "prose" };
   const definition = { ...described, properties: { description: { ...described, items: described } } };
-  t.strictSame(withoutProse({ a: definition }), {
+  t.strictSame(parseWithoutProse(JSON.stringify({ a: definition })), {
     a: { ...text, properties: { description: { ...text, items: text } } },
   });
 });

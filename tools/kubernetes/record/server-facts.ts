@@ -3,7 +3,7 @@ import { Agent, request } from "undici";
 import type { JsonObject } from "@triarch/apimachinery";
 import type { Column, Definitions, DiscoveredGroup, NamedSpec, RbacObject, ServerFacts } from "../../generate/facts.ts";
 import { startReferenceServer } from "../release/reference-server.ts";
-import { withoutProse } from "./without-prose.ts";
+import { parseWithoutProse } from "./without-prose.ts";
 
 const json = "application/json";
 const asDiscovery = `${json};g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList`;
@@ -35,7 +35,7 @@ export async function recordServerFacts(version: string): Promise<ServerFacts> {
     ...(await itemsOf<DiscoveredGroup>(send, "/apis", asDiscovery)),
   ];
   return {
-    definitions: withoutProse((JSON.parse(await send("/openapi/v2")) as { definitions: Definitions }).definitions),
+    definitions: (parseWithoutProse(await send("/openapi/v2")) as { definitions: Definitions }).definitions,
     discovery,
     rbacObjects: await rbacObjects(send),
     flowSchemas: await flowControlSpecs(send, "flowschemas"),

@@ -7,14 +7,16 @@ import type { Definitions, TypeFacts } from "../../generate/facts.ts";
 import { buildDependency, kubernetesProgram } from "../../test/programs/go-dependency.ts";
 import { go } from "../../test/programs/go-module.ts";
 import { buildRelease, cachedProgram, releasePath } from "../release/programs.ts";
-import { withoutProse } from "./without-prose.ts";
+import { parseWithoutProse } from "./without-prose.ts";
 
 const timeoutMs = 600_000;
 
 export async function recordTypeFacts(version: string): Promise<TypeFacts> {
   const output = await runCommand(await buildTypeFacts(version), [], { timeoutMs });
-  const { structs, definitions } = JSON.parse(output) as Pick<TypeFacts, "structs"> & { definitions: Definitions };
-  return { structs, compiledDefinitions: withoutProse(definitions) };
+  const { structs, definitions } = parseWithoutProse(output) as Pick<TypeFacts, "structs"> & {
+    definitions: Definitions;
+  };
+  return { structs, compiledDefinitions: definitions };
 }
 
 async function buildTypeFacts(version: string): Promise<string> {

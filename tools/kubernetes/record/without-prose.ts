@@ -1,16 +1,8 @@
-// Kubernetes' descriptions are its authors' text. They are removed before anything is written.
-import type { Definition, Definitions } from "../../generate/facts.ts";
+// Kubernetes' descriptions are its authors' text. They are removed as a document is parsed.
 
-export function withoutProse(definitions: Definitions): Definitions {
-  return Object.fromEntries(Object.entries(definitions).map(([name, definition]) => [name, bare(definition)]));
-}
-
-function bare({ description: _prose, ...definition }: Definition & { readonly description?: string }): Definition {
-  const { properties, items, additionalProperties } = definition;
-  return {
-    ...definition,
-    ...(properties === undefined ? {} : { properties: withoutProse(properties) }),
-    ...(items === undefined ? {} : { items: bare(items) }),
-    ...(additionalProperties === undefined ? {} : { additionalProperties: bare(additionalProperties) }),
-  };
+/** A field that is named `description` has a schema as its value, and so it stays. */
+export function parseWithoutProse(json: string): unknown {
+  return JSON.parse(json, (key, value: unknown) =>
+    key === "description" && typeof value === "string" ? undefined : value,
+  );
 }
