@@ -16,4 +16,11 @@ async function run([command, ...args]: readonly string[]): Promise<number> {
   }
 }
 
-process.exitCode = await run(process.argv.slice(2));
+try {
+  process.exitCode = await run(process.argv.slice(2));
+} catch (error) {
+  // Other classes, such as TypeError, are bugs and keep their stack.
+  if (!(error instanceof Error) || error.name !== "Error" || error.cause !== undefined) throw error;
+  process.stderr.write(`${error.message}\n`);
+  process.exitCode = 1;
+}
