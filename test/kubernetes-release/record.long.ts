@@ -16,7 +16,7 @@ t.test("recording the served release reproduces the committed files", { timeout,
   const args = [join(top, "tools/kubernetes/main.ts"), "record", kubernetesVersion.gitVersion.slice(1), "--out", out];
   const { exitCode, stdout, stderr } = await runProgram(process.execPath, args, { timeoutMs: timeout });
   t.equal(exitCode, 0, "the command succeeds", { stderr });
-  const paths = stdout.match(/\S+$/gm) ?? [];
+  const paths: readonly string[] = stdout.match(/\S+$/gm) ?? [];
   t.ok(paths.includes("libs/kube/api/src/generated/definitions.json"));
   for (const path of paths)
     t.ok(readFileSync(join(out, path)).equals(readFileSync(join(top, path))), `${path} is unchanged`);

@@ -42,10 +42,13 @@ function typeRow(name: string, definitions: Definitions, { structs, compiledDefi
 }
 
 function assertSameFields(name: string, published: readonly string[], goFields: readonly GoField[]): void {
-  const differing = new Set(published).symmetricDifference(new Set(goFields.map((field) => field.name)));
-  if (differing.size === 0) return;
+  const declared = goFields.map((field) => field.name);
+  const differing = [...published, ...declared].filter(
+    (field) => published.includes(field) !== declared.includes(field),
+  );
+  if (differing.length === 0) return;
   throw new Error(
-    `OpenAPI and the Go type of ${name} disagree about ${[...differing].join(", ")}. ` +
+    `OpenAPI and the Go type of ${name} disagree about ${differing.join(", ")}. ` +
       "Teach tools/kubernetes/record/type-facts/main.go how Go's JSON encodes this type.",
   );
 }

@@ -36,7 +36,8 @@ t.test("the baseline never grows", async (t) => {
 });
 
 t.test("every entry names a field of the schema, once", async (t) => {
-  t.same([...classified.difference(new Set(fields))], []);
+  const unknown = [...classified].filter((id) => !fields.includes(id));
+  t.same(unknown, [], "remove these from field-inventory/classified-fields.ts");
   t.equal(entries.length, classified.size);
 });
 
