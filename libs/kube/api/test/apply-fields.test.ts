@@ -9,7 +9,6 @@ import {
   hasPath,
   intersection,
   isEmptySet,
-  onlyBelow,
   type PathSet,
   PathSetBuilder,
   pathText,
@@ -111,7 +110,6 @@ t.test("set operations agree with sets of strings", async (t) => {
     check(difference(left, right), [...mine].filter((path) => !theirs.has(path)), "difference"); // prettier-ignore
     check(intersection(left, right), [...mine].filter((path) => theirs.has(path)), "intersection"); // prettier-ignore
     check(recursiveDifference(left, right), [...mine].filter((path) => !isBelow(path)), "recursive difference"); // prettier-ignore
-    check(onlyBelow(left, [["f:a", "*"]]), [...mine].filter((path) => /^f:a /.test(path)), "only below"); // prettier-ignore
     if (!isEmptySet(left)) check(parseFieldsV1(writeFieldsV1(left)), mine, "written and read");
   }
   t.pass("2000 rounds");

@@ -1,7 +1,7 @@
 // Validation errors for the selectors of an access review.
 import t from "tap";
 import { fieldErrorText, type JsonObject } from "@triarch/apimachinery";
-import { selectorErrors } from "../src/handlers/reviews/access-selectors.ts";
+import { ignoredSelectors, selectorErrors } from "../src/handlers/reviews/access-selectors.ts";
 
 const textsOf = (resourceAttributes: JsonObject): readonly string[] =>
   selectorErrors({ resourceAttributes }).map(fieldErrorText);
@@ -37,4 +37,17 @@ t.test("the number of values must suit the operator", async (t) => {
     [`[0].values`, `[0].key`, `[0].key`, `[1].values`, `[1].values[0]`].map((path) => labels + path),
     "keys and values must be those of labels",
   );
+});
+
+t.test("a selector that authorization cannot use is named", async (t) => {
+  const ignored = (resourceAttributes: JsonObject): readonly string[] => ignoredSelectors({ resourceAttributes });
+  t.strictSame(ignored({ fieldSelector: { rawSelector: "a=b" }, labelSelector: { rawSelector: "a" } }), []);
+  const requirements = [
+    { key: "a", operator: "In", values: ["b"] },
+    { key: "a", operator: "Exists" },
+  ];
+  t.strictSame(ignored({ fieldSelector: { requirements }, labelSelector: { rawSelector: "a in (" } }), [
+    `${at}.fieldSelector partially ignored due to parse error`,
+    `${at}.labelSelector ignored due to parse error`,
+  ]);
 });

@@ -91,23 +91,6 @@ export function intersection(left: PathSet, right: PathSet): PathSet {
   return { members: new Set([...left.members].filter((element) => right.members.has(element))), children };
 }
 
-/** Keeps only the paths at or below one of `prefixes`. The element `*` matches any element. */
-export function onlyBelow(set: PathSet, prefixes: readonly (readonly PathElement[])[]): PathSet {
-  const members = new Set<PathElement>();
-  const children = new Map<PathElement, PathSet>();
-  for (const prefix of prefixes) {
-    const [first, ...rest] = prefix;
-    const matches = (element: PathElement): boolean => first === "*" || first === element;
-    if (rest.length === 0) for (const element of set.members) if (matches(element)) members.add(element);
-    for (const [element, child] of set.children) {
-      if (!matches(element)) continue;
-      const kept = rest.length === 0 ? child : onlyBelow(child, [rest]);
-      if (!isEmptySet(kept)) children.set(element, union(children.get(element) ?? emptyPathSet, kept));
-    }
-  }
-  return { members, children };
-}
-
 /** Visits each path in Kubernetes' order: members first, then children. The `path` array is reused. */
 export function forEachPath(
   set: PathSet,

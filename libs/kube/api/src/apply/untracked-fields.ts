@@ -1,7 +1,6 @@
 // Fields that have no owner: the identity and system metadata of every object, and the fields that a write to a given
 // subresource ignores (the status for the main resource, the spec for the status subresource).
-import { fieldElement, type PathElement } from "./path-element.ts";
-import { emptyPathSet, fieldPaths, onlyBelow, type PathSet, recursiveDifference } from "./path-set.ts";
+import { emptyPathSet, fieldPaths, type PathSet, recursiveDifference } from "./path-set.ts";
 
 /** The fields that identify an object, and the metadata that the server maintains. */
 export const identityFields: PathSet = fieldPaths(
@@ -20,8 +19,6 @@ export const identityFields: PathSet = fieldPaths(
 export interface TrackedFields {
   /** Paths that are not tracked, including everything below them. */
   readonly except: PathSet;
-  /** If present, only these paths are tracked. `*` matches any element. */
-  readonly only?: readonly (readonly PathElement[])[];
 }
 
 export interface WrittenResource {
@@ -46,29 +43,21 @@ export function trackedFields(written: WrittenResource, subresource: string): Tr
 }
 
 export function onlyTracked(set: PathSet, tracked: TrackedFields): PathSet {
-  const kept = recursiveDifference(set, tracked.except);
-  return tracked.only === undefined ? kept : onlyBelow(kept, tracked.only);
+  return recursiveDifference(set, tracked.except);
 }
 
 const everything: TrackedFields = { except: emptyPathSet };
 const statusOnly: TrackedFields = { except: fieldPaths(["status"]) };
 const specOnly: TrackedFields = { except: fieldPaths(["spec"]) };
 const specAndMetadata: TrackedFields = { except: fieldPaths(["spec"], ["metadata"]) };
-const below = (...path: readonly string[]): readonly PathElement[] =>
-  path.map((step) => (step === "*" ? step : fieldElement(step)));
 
 const specialFields: Readonly<Record<string, TrackedFields>> = {
   "/pods/status": {
     except: fieldPaths(["spec"], ["metadata", "deletionTimestamp"], ["metadata", "ownerReferences"]),
   },
-  "/pods/ephemeralcontainers": { except: emptyPathSet, only: [below("spec", "ephemeralContainers")] },
-  "/pods/resize": {
-    except: emptyPathSet,
-    only: ["containers", "initContainers"].flatMap((list) => [
-      below("spec", list, "*", "resources"),
-      below("spec", list, "*", "resizePolicy"),
-    ]),
-  },
+  // Kubernetes tracks all fields in these two, including the ones that the write then ignores.
+  "/pods/ephemeralcontainers": everything,
+  "/pods/resize": everything,
   "apps/deployments/status": { except: fieldPaths(["spec"], ["metadata", "labels"]) },
   "certificates.k8s.io/certificatesigningrequests/": { except: fieldPaths(["spec"], ["status"]) },
   "certificates.k8s.io/certificatesigningrequests/status": { except: fieldPaths(["spec"], ["status", "conditions"]) },
@@ -76,9 +65,9 @@ const specialFields: Readonly<Record<string, TrackedFields>> = {
     except: fieldPaths(["spec"], ["status", "certificate"]),
   },
   "storage.k8s.io/volumeattachments/status": specAndMetadata,
+  "resource.k8s.io/resourceclaims/status": specAndMetadata,
   "flowcontrol.apiserver.k8s.io/flowschemas/status": specAndMetadata,
   "flowcontrol.apiserver.k8s.io/prioritylevelconfigurations/status": specAndMetadata,
   "admissionregistration.k8s.io/validatingadmissionpolicies/status": specAndMetadata,
-  "apiextensions.k8s.io/customresourcedefinitions/status": specAndMetadata,
   "apiregistration.k8s.io/apiservices/status": specAndMetadata,
 };

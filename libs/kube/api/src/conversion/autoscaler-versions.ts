@@ -88,6 +88,10 @@ function toStored(object: MutableObject): void {
   const others = listsObjects(metrics).map((metric) => renameMetric(metric, "target", unflatten));
   spec["metrics"] = [...(target === undefined ? [] : [cpuMetric(target)]), ...others];
   if (isObject(behavior)) spec["behavior"] = schemaBehavior(behavior);
+  const averageUtilization = numberAt(status, "currentCPUUtilizationPercentage");
+  if (averageUtilization !== undefined) {
+    status["currentMetrics"] = [{ type: "Resource", resource: { name: "cpu", current: { averageUtilization } } }];
+  }
   if (isList(measured)) {
     status["currentMetrics"] = listsObjects(measured).map((metric) => renameMetric(metric, "current", unflatten));
   }

@@ -1,6 +1,6 @@
 // Defaults of the core group, except for pods.
 import { utf8 } from "@triarch/base";
-import { base64Text, type MutableObject, setOwn } from "@triarch/apimachinery";
+import { base64Text, listAt, type MutableObject, setOwn, textAt } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultPod, defaultPodSpec, defaultPodTemplate } from "./pod.ts";
 import { ensureObject, fillFrom, isEmptyMap, isUnset, objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";
@@ -21,6 +21,7 @@ export const coreDefaults: Readonly<Record<string, Defaulter>> = {
   },
   Secret: (object) => {
     setDefaults(object, { type: "Opaque" });
+    emptyNulls(objectIn(object, "data"));
     const texts = objectIn(object, "stringData");
     if (texts === undefined) return;
     const data = ensureObject(object, "data");
@@ -28,12 +29,14 @@ export const coreDefaults: Readonly<Record<string, Defaulter>> = {
       setOwn(data, key, base64Text(utf8(typeof text === "string" ? text : "")));
     delete object["stringData"];
   },
+  ConfigMap: (object) => emptyNulls(objectIn(object, "binaryData")),
   Namespace: (object) => {
     const metadata = ensureObject(object, "metadata");
     if (!isUnset(metadata["name"])) ensureObject(metadata, "labels")["kubernetes.io/metadata.name"] = metadata["name"];
     setDefaults(ensureObject(object, "status"), { phase: "Active" });
   },
   Node: (object) => {
+    matchPodCidrs(objectIn(object, "spec") ?? {});
     const status = ensureObject(object, "status");
     const capacity = objectIn(status, "capacity");
     if (status["allocatable"] === undefined && capacity !== undefined) status["allocatable"] = { ...capacity };
@@ -56,6 +59,18 @@ export const coreDefaults: Readonly<Record<string, Defaulter>> = {
     for (const item of objectsIn(ensureObject(object, "spec"), "limits")) defaultLimit(item);
   },
 };
+
+/** Kubernetes' storage turns a null byte string into an empty one. */
+function emptyNulls(data: MutableObject = {}): void {
+  for (const key of Object.keys(data)) if (data[key] === null) setOwn(data, key, "");
+}
+
+/** Keeps `podCIDR` equal to the first of `podCIDRs`. If they differ, `podCIDR` wins, because old clients set only that. */
+function matchPodCidrs(spec: MutableObject): void {
+  const [cidr, first] = [textAt(spec, "podCIDR"), listAt(spec, "podCIDRs")[0]];
+  if (cidr !== "" && cidr !== first) spec["podCIDRs"] = [cidr];
+  else if (typeof first === "string" && first !== "") spec["podCIDR"] = first;
+}
 
 export function defaultClaim(claim: MutableObject): void {
   defaultClaimSpec(ensureObject(claim, "spec"));

@@ -62,6 +62,8 @@ export const storageDefaults: Readonly<Record<string, Defaulter>> = {
 export const resourceDefaults: Readonly<Record<string, Defaulter>> = {
   ResourceClaim: (object) => {
     defaultClaimSpec(ensureObject(object, "spec"));
+    const allocation = objectIn(objectIn(object, "status") ?? {}, "allocation") ?? {};
+    objectsIn(objectIn(allocation, "devices") ?? {}, "results").forEach(defaultTolerations);
   },
   ResourceClaimTemplate: (object) => {
     defaultClaimSpec(ensureObject(ensureObject(object, "spec"), "spec"));
@@ -80,11 +82,15 @@ function defaultClaimSpec(spec: MutableObject): void {
   if (devices === undefined) return;
   for (const request of objectsIn(devices, "requests")) {
     const exactly = objectIn(request, "exactly");
-    for (const part of exactly === undefined ? objectsIn(request, "firstAvailable") : [exactly]) {
+    for (const part of [...(exactly === undefined ? [] : [exactly]), ...objectsIn(request, "firstAvailable")]) {
       setDefaults(part, { allocationMode: "ExactCount" });
       if (part["allocationMode"] === "ExactCount" && (part["count"] === undefined || part["count"] === 0))
         part["count"] = 1;
-      for (const toleration of objectsIn(part, "tolerations")) setDefaults(toleration, { operator: "Equal" });
+      defaultTolerations(part);
     }
   }
+}
+
+function defaultTolerations(holder: MutableObject): void {
+  for (const toleration of objectsIn(holder, "tolerations")) setDefaults(toleration, { operator: "Equal" });
 }

@@ -1,5 +1,5 @@
 // Defaults of pods and pod templates. Only a Pod gets requests from limits, host ports and `enableServiceLinks`.
-import type { MutableObject } from "@triarch/apimachinery";
+import { type MutableObject, textAt } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultContainer } from "./container.ts";
 import { defaultPodResources } from "./pod-resources.ts";
@@ -22,6 +22,14 @@ export function defaultPod(pod: MutableObject): void {
           port["hostPort"] = port["containerPort"];
   }
   defaultPodResources(spec);
+  matchPodIps(objectIn(pod, "status") ?? {});
+}
+
+/** Keeps `podIP` equal to the first of `podIPs`. If they differ, `podIP` wins, because old clients set only that. */
+function matchPodIps(status: MutableObject): void {
+  const [ip, first] = [textAt(status, "podIP"), textAt(objectsIn(status, "podIPs")[0], "ip")];
+  if (ip !== "" && ip !== first) status["podIPs"] = [{ ip }];
+  else if (first !== "") status["podIP"] = first;
 }
 
 /** Defaults the `template` of a workload's spec. */

@@ -1,6 +1,6 @@
 // Defaults of apps, batch and autoscaling.
-import type { MutableObject, MutableValue } from "@triarch/apimachinery";
-import { defaultCpuTarget } from "../conversion/autoscaler-versions.ts";
+import { carryField, isObject, type MutableObject, type MutableValue } from "@triarch/apimachinery";
+import { convertAutoscaler, defaultCpuTarget } from "../conversion/autoscaler-versions.ts";
 import { templateGenerationAnnotation } from "../structure/field-annotations.ts";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { defaultClaim } from "./core.ts";
@@ -17,7 +17,7 @@ export const appsDefaults: Readonly<Record<string, Defaulter>> = {
     const strategy = ensureObject(spec, "strategy");
     setDefaults(strategy, { type: "RollingUpdate" });
     if (strategy["type"] === "RollingUpdate")
-      setDefaults(ensureObject(strategy, "rollingUpdate"), { maxUnavailable: "25%", maxSurge: "25%" });
+      setMissing(ensureObject(strategy, "rollingUpdate"), { maxUnavailable: "25%", maxSurge: "25%" });
     defaultPodTemplate(spec);
   },
   ReplicaSet: (object) => {
@@ -34,7 +34,7 @@ export const appsDefaults: Readonly<Record<string, Defaulter>> = {
     const strategy = ensureObject(spec, "updateStrategy");
     setDefaults(strategy, { type: "RollingUpdate" });
     if (strategy["type"] === "RollingUpdate")
-      setDefaults(ensureObject(strategy, "rollingUpdate"), { maxUnavailable: 1, maxSurge: 0 });
+      setMissing(ensureObject(strategy, "rollingUpdate"), { maxUnavailable: 1, maxSurge: 0 });
     defaultPodTemplate(spec);
   },
   StatefulSet: (object) => {
@@ -100,6 +100,10 @@ export const autoscalingV1Defaults: Readonly<Record<string, Defaulter>> = {
   HorizontalPodAutoscaler: (object) => {
     setMissing(ensureObject(object, "spec"), { minReplicas: 1 });
     defaultCpuTarget(object);
+    // Kubernetes converts to its internal form on decoding, which rewrites the annotations that stand for v2 fields.
+    const { metadata, status } = convertAutoscaler(convertAutoscaler(object, "autoscaling/v2"), "autoscaling/v1");
+    if (isObject(metadata)) carryField(ensureObject(object, "metadata"), metadata, "annotations");
+    if (isObject(status)) carryField(objectIn(object, "status") ?? {}, status, "currentCPUUtilizationPercentage");
   },
 };
 

@@ -40,9 +40,10 @@ import { checkFailurePolicy, checkMatchConditions, checkMatchResources } from ".
 import { checkEnum, checkLabelSelector, checkText, type Errors } from "../validation/basics.ts";
 import { checkConditions } from "../validation/conditions.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
-import { defineStrategy, keepMetadata, type KindRules } from "./generic.ts";
+import { defineStrategy, keepMetadataAndDeletion, type KindRules } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
 import { firstIndexOf } from "../validation/list-index.ts";
+import { jsonPathProblem } from "../validation/json-path.ts";
 
 const reasons = ["Forbidden", "Invalid", "RequestEntityTooLarge"];
 const actions = ["Audit", "Deny", "Warn"];
@@ -75,14 +76,18 @@ export const validatingAdmissionPolicies: KindStrategy = defineStrategy({
     checkAnnotations(errors, textAt(objectAt(object, "metadata"), "name"), auditAnnotations, scope);
     return errors;
   },
-  prepareStatusUpdate: keepMetadata,
+  statusMetaPasses: [],
+  prepareStatusUpdate: keepMetadataAndDeletion,
   validateStatus: (next) => {
     const { typeChecking, conditions = [] } = sparse<ValidatingAdmissionPolicy>(next).status ?? {};
     const errors: Errors = [];
     (typeChecking?.expressionWarnings ?? []).forEach(({ warning = "", fieldRef = "" }, i) => {
       const path = `status.typeChecking.expressionWarnings[${i}]`;
       if (warning === "") errors.push(required(`${path}.warning`));
+      const problem = jsonPathProblem(fieldRef.trim());
       if (fieldRef.trim() === "") errors.push(required(`${path}.fieldRef`));
+      else if (problem !== undefined)
+        errors.push(invalid(`${path}.fieldRef`, fieldRef.trim(), `invalid JSONPath: ${problem}`));
     });
     checkConditions(errors, "status.conditions", conditions);
     return errors;
@@ -215,9 +220,9 @@ function checkJoined(errors: Errors, path: string, texts: readonly string[], val
 
 function checkMessage(errors: Errors, path: string, message: string): void {
   if (message !== "" && message.trim() === "") {
-    errors.push(invalid(`${path}.message`, message, "message must be non-empty if specified"));
+    errors.push(invalid(`${path}.message`, message, "must be non-empty if specified"));
   } else if (/[\r\n]/.test(message.trim())) {
-    errors.push(invalid(`${path}.message`, message, "message must not contain line breaks"));
+    errors.push(invalid(`${path}.message`, message, "must not contain line breaks"));
   }
 }
 

@@ -47,15 +47,24 @@ export const apiServices: KindStrategy = defineStrategy({
   },
 });
 
-function validateService(object: JsonObject): readonly FieldError[] {
+function validateService(object: JsonObject, old: JsonObject = {}): readonly FieldError[] {
   const spec = sparse<APIServiceSpec>(objectAt(object, "spec") ?? {});
   const { group = "", version = "", groupPriorityMinimum = 0, versionPriority = 0, service, caBundle = "" } = spec;
   const name = textAt(objectAt(object, "metadata"), "name");
   const wanted = `${version}.${group}`;
   const errors: Errors = [];
+  const text = `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(wanted)}`;
   if (name !== "" && name !== wanted && pathSegment(name).length === 0) {
-    const text = `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(wanted)}`;
     errors.push(invalid("metadata.name", name, text));
+  }
+  const prefix = textAt(objectAt(object, "metadata"), "generateName");
+  if (
+    prefix !== "" &&
+    prefix !== wanted &&
+    prefix !== textAt(objectAt(old, "metadata"), "generateName") &&
+    !/[/%]/.test(prefix)
+  ) {
+    errors.unshift(invalid("metadata.generateName", prefix, text));
   }
   if (group === "" && version !== "v1") {
     errors.push(required("spec.group", "only v1 may have an empty group and it better be legacy kube"));

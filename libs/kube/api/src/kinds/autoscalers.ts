@@ -134,7 +134,7 @@ function checkMetric(errors: Errors, path: string, metric: Sparse<MetricSpec>, d
   else if (!present.includes(expected)) {
     errors.push(required(`${path}.${expected}`, "must populate information for the given metric source"));
   }
-  if (present.length === 1 || expected === undefined) return;
+  if (present.length === 1) return;
   for (const field of present.filter((name) => name !== expected)) {
     errors.push(forbidden(`${path}.${field}`, "must populate the given metric source only"));
   }

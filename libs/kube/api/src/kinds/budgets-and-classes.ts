@@ -51,6 +51,7 @@ export const podDisruptionBudgets: KindStrategy = defineStrategy({
   // Kubernetes requires only that the name is a valid path segment.
   nameCheck: pathSegment,
   metaPasses: [],
+  statusMetaPasses: [],
   generationFields: ["spec"],
   allowUnconditionalUpdate: false,
   initialStatus: { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
@@ -87,7 +88,8 @@ export const podDisruptionBudgets: KindStrategy = defineStrategy({
 export const priorityClasses: KindStrategy = defineStrategy({
   namespaced: false,
   metaPasses: ["change"],
-  generationFields: ["value", "globalDefault", "description", "preemptionPolicy"],
+  // The generation stays 1.
+  generationFields: [],
   validateNew: (object) => {
     const { value = 0, preemptionPolicy, globalDefault = false } = sparse<PriorityClass>(object);
     const name = textAt(objectAt(object, "metadata"), "name");

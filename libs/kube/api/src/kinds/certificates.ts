@@ -24,6 +24,7 @@ import {
   textAt,
   timeText,
   tooLong,
+  validateObjectMetaUpdate,
 } from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { certificatesProblem, requestProblem } from "../validation/pem.ts";
@@ -71,6 +72,7 @@ export const certificateSigningRequests: KindStrategy = defineStrategy({
   namespaced: false,
   nameCheck: pathSegment,
   initialStatus: {},
+  statusMetaPasses: ["object", "change"],
   selectorFields: ["spec.signerName"],
   selectorValues: (object) => ({ "spec.signerName": textAt(objectAt(object, "spec"), "signerName") }),
   prepareCreate: (object, { user }) => {
@@ -98,7 +100,7 @@ export const certificateSigningRequests: KindStrategy = defineStrategy({
       const problem = certificate === undefined ? undefined : certificatesProblem(certificate);
       if (problem !== undefined) errors.push(invalid("status.certificate", "<certificate data>", problem));
     }
-    errors.push(...validateLasting(next, old));
+    errors.push(...validateLasting(next, old), ...validateNoNewDecision(next, old));
     if (before !== undefined && certificate !== before) {
       errors.push(forbidden("status.certificate", "updates may not modify existing certificate content"));
     }
@@ -115,7 +117,11 @@ export const certificateApproval: SubresourceRules = {
     carryField(childOf(next, "status"), objectAt(old, "status") ?? {}, "certificate");
     stampConditions(next, old, nowMs);
   },
-  validate: (next, old) => [...validateConditions(next), ...validateLasting(next, old)],
+  validate: (next, old) => [
+    ...validateObjectMetaUpdate(next, old, { namespaced: false, nameCheck: pathSegment }),
+    ...validateConditions(next),
+    ...validateLasting(next, old),
+  ],
 };
 
 /** Sets missing timestamps to now. A condition with an unchanged status keeps its transition time. */
@@ -151,21 +157,22 @@ function ofType(object: JsonObject, type: string): readonly JsonObject[] {
   return conditionsOf(object).filter((condition) => textAt(condition, "type") === type);
 }
 
-/**
- * A status update cannot change the Approved and Denied conditions. If it adds or removes one, all conditions are reset
- * to their old values.
- */
+/** A status update cannot change an Approved or Denied condition. Validation rejects adding or removing one. */
 function keepDecisions(next: MutableObject, old: JsonObject): void {
-  const isStable = decisions.every((type) => ofType(next, type).length === ofType(old, type).length);
-  const status = childOf(next, "status");
-  if (!isStable) carryField(status, objectAt(old, "status") ?? {}, "conditions");
-  else if (listAt(status, "conditions").length > 0) {
-    status["conditions"] = conditionsOf(next).map((condition) => {
-      const type = textAt(condition, "type");
-      const kept = decisions.includes(type) ? ofType(old, type)[ofType(next, type).indexOf(condition)] : undefined;
-      return deepCopy(kept ?? condition);
-    });
+  const conditions = conditionsOf(next);
+  if (conditions.length === 0) return;
+  const kept = new Map<JsonObject, JsonObject | undefined>();
+  for (const type of decisions) {
+    const [given, before] = [ofType(next, type), ofType(old, type)];
+    if (given.length === before.length) given.forEach((condition, i) => kept.set(condition, before[i]));
   }
+  childOf(next, "status")["conditions"] = conditions.map((condition) => deepCopy(kept.get(condition) ?? condition));
+}
+
+function validateNoNewDecision(next: JsonObject, old: JsonObject): readonly FieldError[] {
+  return decisions
+    .filter((type) => ofType(next, type).length > ofType(old, type).length)
+    .map((type) => forbidden("status.conditions", `updates may not add a condition of type ${JSON.stringify(type)}`));
 }
 
 function validateRequest(object: JsonObject): readonly FieldError[] {

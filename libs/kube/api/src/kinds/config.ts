@@ -23,6 +23,7 @@ import { readEmbeddedJson } from "../validation/embedded-json.ts";
 import { keyPairProblem } from "../validation/key-pair.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 /** The maximum total size of the values in one ConfigMap or Secret. */
 const dataSizeBytesMax = 1024 * 1024;
@@ -158,7 +159,8 @@ function fixedChange(next: JsonObject, old: JsonObject, fields: readonly string[
   const errors: Errors = [];
   if (next["immutable"] !== true) errors.push(forbidden("immutable", fixedText));
   for (const field of fields) {
-    if (!deepEqual(objectAt(next, field) ?? {}, objectAt(old, field) ?? {})) errors.push(forbidden(field, fixedText));
+    // As in Kubernetes, an empty map differs from an absent one here.
+    if (!deepEqual(fieldOrEmptied(next, field), objectAt(old, field))) errors.push(forbidden(field, fixedText));
   }
   return errors;
 }

@@ -32,6 +32,7 @@ const namesZone = (schedule: string): boolean => schedule.includes("TZ");
 export const cronJobs: KindStrategy = defineStrategy({
   namespaced: true,
   metaPasses: ["change"],
+  statusMetaPasses: [],
   generationFields: ["spec"],
   warnings: cronJobWarnings,
   initialStatus: {},

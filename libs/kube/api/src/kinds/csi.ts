@@ -44,7 +44,7 @@ import { checkInlineVolumeSpec } from "../validation/persistent-volumes.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import { checkDriverName } from "../validation/volume-sources.ts";
 import { capacityWarnings, driverWarnings } from "../validation/storage-warnings.ts";
-import { defineStrategy, keepMetadata } from "./generic.ts";
+import { defineStrategy, keepMetadataAndDeletion } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
 import { firstIndexOf } from "../validation/list-index.ts";
 
@@ -215,11 +215,11 @@ export const volumeAttachments: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   allowUnconditionalUpdate: false,
   initialStatus: { attached: false },
-  prepareStatusUpdate: keepMetadata,
-  validate: validateAttachment,
-  validateNew: (object) => {
+  statusMetaPasses: ["object"],
+  prepareStatusUpdate: keepMetadataAndDeletion,
+  validate: (object) => {
     const name = sparse<VolumeAttachment>(object).spec?.source?.persistentVolumeName;
-    const errors: Errors = [];
+    const errors: Errors = [...validateAttachment(object)];
     if (name !== undefined) checkText(errors, "spec.source.persistentVolumeName", name, dns1123Subdomain);
     return errors;
   },

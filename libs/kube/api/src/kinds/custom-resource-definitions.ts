@@ -46,10 +46,12 @@ export const customResourceDefinitions: KindStrategy = defineStrategy({
   anyFinalizer: true,
   validateNew: (object) => {
     const { metadata, spec } = sparse<CustomResourceDefinition>(object);
-    const name = metadata?.name ?? "";
+
     const errors: Errors = [];
-    if (name !== "" && name !== `${spec?.names?.plural ?? ""}.${spec?.group ?? ""}`) {
-      errors.push(invalid("metadata.name", name, 'must be spec.names.plural+"."+spec.group'));
+    for (const field of ["generateName", "name"] as const) {
+      const name = metadata?.[field] ?? "";
+      if (name === "" || name === `${spec?.names?.plural ?? ""}.${spec?.group ?? ""}`) continue;
+      errors.push(invalid(`metadata.${field}`, name, 'must be spec.names.plural+"."+spec.group'));
     }
     return [...errors, ...validateDefinitionSpec(object), ...validateRest(object)];
   },

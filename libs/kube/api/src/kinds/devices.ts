@@ -8,18 +8,17 @@ import {
   objectAt,
   type ResourceV1ResourceClaim,
   semanticEqual,
-  validateAnnotations,
-  validateLabels,
 } from "@triarch/apimachinery";
 import { type Errors, immutable } from "../validation/basics.ts";
 import { goStruct } from "../validation/changes.ts";
-import { validateClaimStatus } from "../validation/claim-status.ts";
+import { dropDeallocatedDevices, validateClaimStatus } from "../validation/claim-status.ts";
 import { checkClaim, checkOpaque, checkSelectors, configsMax } from "../validation/device-claims.ts";
 import { checkItems } from "../validation/lists.ts";
 import { isExtendedResource } from "../validation/resources.ts";
 import { sparse } from "../validation/sparse.ts";
-import { defineStrategy, keepMetadata } from "./generic.ts";
+import { defineStrategy, keepMetadataAndDeletion } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
+import { checkTemplateMetadata } from "../validation/template-metadata.ts";
 
 export const deviceClasses: KindStrategy = defineStrategy({
   namespaced: false,
@@ -47,7 +46,10 @@ export const deviceClasses: KindStrategy = defineStrategy({
 export const resourceClaims: KindStrategy = defineStrategy({
   namespaced: true,
   initialStatus: {},
-  prepareStatusUpdate: keepMetadata,
+  prepareStatusUpdate: (next, old) => {
+    keepMetadataAndDeletion(next, old);
+    dropDeallocatedDevices(next, old);
+  },
   validateNew: (object) => {
     const errors: Errors = [];
     checkClaim(errors, "spec.devices", sparse<ResourceV1ResourceClaim>(object).spec?.devices ?? {});
@@ -59,15 +61,12 @@ export const resourceClaims: KindStrategy = defineStrategy({
 
 export const resourceClaimTemplates: KindStrategy = defineStrategy({
   namespaced: true,
-  metaPasses: ["change"],
-  validateNew: (object) => {
+  validate: (object, old) => {
     const template = objectAt(object, "spec") ?? {};
-    const meta = objectAt(template, "metadata");
-    const errors: Errors = [
-      // Unlike for a pod template, Kubernetes includes `metadata` in these field paths.
-      ...validateAnnotations(meta?.["annotations"], "spec.metadata.annotations"),
-      ...validateLabels(meta?.["labels"], "spec.metadata.labels"),
-    ];
+    // The spec is immutable, and an earlier release may have stored one that is now invalid.
+    if (old !== undefined && semanticEqual(template, objectAt(old, "spec"))) return [];
+    const errors: Errors = [];
+    checkTemplateMetadata(errors, "spec.metadata", objectAt(template, "metadata") ?? {});
     const inner = sparse<ResourceV1ResourceClaim>(template).spec;
     checkClaim(errors, "spec.spec.devices", inner?.devices ?? {});
     return errors;

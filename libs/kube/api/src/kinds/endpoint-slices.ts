@@ -45,7 +45,7 @@ export const endpointSlices: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   generationFields: ["addressType", "endpoints", "ports", "metadata.labels"],
   prepareCreate: (object) => dropTopology(object, undefined),
-  prepareUpdate: dropTopology,
+  dropAfterGeneration: dropTopology,
   validate: validateSlice,
   validateChange: (next, old) => {
     const type = textAt(next, "addressType");

@@ -1,6 +1,8 @@
 // The strategies of FlowSchema and PriorityLevelConfiguration. The specs of the mandatory objects `exempt` and
 // `catch-all` are fixed.
 import {
+  carryField,
+  childOf,
   dns1123Label,
   dns1123Subdomain,
   duplicate,
@@ -13,6 +15,7 @@ import {
   type JsonObject,
   type LimitedPriorityLevelConfiguration,
   listAt,
+  type MutableObject,
   type NonResourcePolicyRule,
   notSupported,
   objectAt,
@@ -27,7 +30,7 @@ import { checkEnum, checkRange, checkText, type Errors } from "../validation/bas
 import { goStruct } from "../validation/changes.ts";
 import { fixedFlowSchemas, fixedPriorityLevels } from "../validation/fixed-flow-control.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
-import { defineStrategy, keepMetadata } from "./generic.ts";
+import { defineStrategy, keepMetadataAndDeletion } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
 import { firstIndexOf } from "../validation/list-index.ts";
 
@@ -46,10 +49,18 @@ export const flowSchemas: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   generationFields: ["spec"],
   initialStatus: {},
-  prepareStatusUpdate: keepMetadata,
+  statusMetaPasses: [],
+  prepareStatusUpdate: keepAllMetadata,
   validate: (object) => [...validateFlowSchema(object), ...fixedErrors("FlowSchemaSpec", fixedFlowSchemas, object)],
   validateStatus: validateConditions,
 });
+
+function keepAllMetadata(next: MutableObject, old: JsonObject): void {
+  keepMetadataAndDeletion(next, old);
+  for (const field of ["generateName", "deletionGracePeriodSeconds"]) {
+    carryField(childOf(next, "metadata"), objectAt(old, "metadata") ?? {}, field);
+  }
+}
 
 /** Rejects a change to the spec of a mandatory object. */
 function fixedErrors(type: string, specs: Readonly<Record<string, JsonObject>>, object: JsonObject): Errors {
@@ -186,7 +197,8 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   generationFields: ["spec"],
   initialStatus: {},
-  prepareStatusUpdate: keepMetadata,
+  statusMetaPasses: [],
+  prepareStatusUpdate: keepAllMetadata,
   validate: (object) => {
     const spec = sparse<PriorityLevelConfigurationSpec>(objectAt(object, "spec") ?? {});
     const { type = "", limited, exempt } = spec;
@@ -195,8 +207,8 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
       errors.push(forbidden("metadata.annotations", `annotation '${zeroSharesKey}' is forbidden`));
     }
     const isExempt = textAt(objectAt(object, "metadata"), "name") === exemptName;
-    if (isExempt !== (type === "Exempt") && (isExempt || type === "Exempt")) {
-      errors.push(invalid("spec.type", type, "type must be 'Exempt' if and only if name is 'exempt'"));
+    if (isExempt !== (type === "Exempt")) {
+      errors.push(invalid("spec.type", type, "must be 'Exempt' if and only if `name` is 'exempt'"));
     }
     checkEnum(errors, "spec.type", type, ["Exempt", "Limited"]);
     if (type === "Exempt") {
@@ -266,6 +278,6 @@ function validateConditions(next: JsonObject): readonly FieldError[] {
   return types.flatMap((type, i) => {
     const path = `status.conditions[${i}].type`;
     const again = firstIndexOf(types, type) < i ? [duplicate(path, type)] : [];
-    return type === "" ? [...again, required(path, "must not be empty")] : again;
+    return type === "" ? [...again, required(path)] : again;
   });
 }

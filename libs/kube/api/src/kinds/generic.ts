@@ -42,11 +42,15 @@ export interface KindRules {
   readonly anyFinalizer?: boolean;
   /** The kind's own validation passes over the metadata of an update. The default is `change` and `object`. */
   readonly metaPasses?: readonly MetaPass[];
+  /** The kind's own passes in a status update. The default is `change`. */
+  readonly statusMetaPasses?: readonly MetaPass[];
   /** Whether PUT can create an object. The default is false. */
   readonly allowCreateOnUpdate?: boolean;
   readonly allowUnconditionalUpdate?: boolean;
   readonly prepareCreate?: (object: MutableObject, context: WriteContext) => void;
   readonly prepareUpdate?: (next: MutableObject, old: JsonObject, context: WriteContext) => void;
+  /** Drops fields after the generation is set, so that a change to them still increments it. */
+  readonly dropAfterGeneration?: (next: MutableObject, old: JsonObject) => void;
   readonly prepareStatusUpdate?: (next: MutableObject, old: JsonObject, context: WriteContext) => void;
   /** Validates everything but metadata on create and update. `old` lets an update keep existing invalid values. */
   readonly validate?: (object: JsonObject, old?: JsonObject) => readonly FieldError[];
@@ -94,6 +98,7 @@ export function defineStrategy(rules: KindRules): KindStrategy {
       rules.prepareUpdate?.(next, old, context);
       const changed = (rules.generationFields ?? []).some((field) => !sameField(next, old, field));
       if (changed) childOf(next, "metadata")["generation"] = generationOf(old) + 1;
+      rules.dropAfterGeneration?.(next, old);
     },
     prepareForStatusUpdate: (next, old, context) => {
       for (const key of new Set([...Object.keys(next), ...Object.keys(old)])) {
@@ -104,11 +109,13 @@ export function defineStrategy(rules: KindRules): KindStrategy {
       rules.prepareStatusUpdate?.(next, old, context);
     },
     validateCreate: (object) =>
-      withTypedCache([object], () => [
-        ...validateObjectMeta(object, meta),
-        ...(rules.validate?.(object) ?? []),
-        ...(rules.validateNew?.(object) ?? []),
-      ]),
+      withTypedCache([object], () => {
+        const own = (): FieldError[] => [...(rules.validate?.(object) ?? []), ...(rules.validateNew?.(object) ?? [])];
+        if (rules.metaPasses?.length !== 0) return [...validateObjectMeta(object, meta), ...own()];
+        // A kind without passes of its own has only the generic one, which runs if nothing else is wrong.
+        const errors = own();
+        return errors.length > 0 ? errors : validateObjectMeta(object, meta);
+      }),
     validateUpdate: (next, old) =>
       withTypedCache([next, old], () => {
         const wrong = rules.validate?.(next, old) ?? [];
@@ -118,7 +125,7 @@ export function defineStrategy(rules: KindRules): KindStrategy {
       }),
     validateStatusUpdate: (next, old) =>
       withTypedCache([next, old], () => [
-        ...validateObjectMetaUpdate(next, old, meta, ["change"]),
+        ...validateObjectMetaUpdate(next, old, meta, rules.statusMetaPasses ?? ["change"]),
         ...(rules.validateStatus?.(next, old) ?? []),
       ]),
     fieldsForSelector: (object) => {
@@ -154,6 +161,12 @@ const statusKeeps = ["labels", "annotations", "finalizers", "ownerReferences"];
 export function keepMetadata(next: MutableObject, old: JsonObject): void {
   const metadata = childOf(next, "metadata");
   for (const field of statusKeeps) carryField(metadata, objectAt(old, "metadata") ?? {}, field);
+}
+
+/** Like `keepMetadata`, for kinds whose status updates also ignore a new deletion timestamp. */
+export function keepMetadataAndDeletion(next: MutableObject, old: JsonObject): void {
+  keepMetadata(next, old);
+  carryField(childOf(next, "metadata"), objectAt(old, "metadata") ?? {}, "deletionTimestamp");
 }
 
 function addFinalizers(metadata: MutableObject, finalizers: readonly string[]): void {

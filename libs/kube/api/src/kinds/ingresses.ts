@@ -13,7 +13,6 @@ import {
   type JsonObject,
   notSupported,
   objectAt,
-  ownField,
   pathSegment,
   portName,
   regExpText,
@@ -26,6 +25,7 @@ import { checkBalancerHost, checkIp, checkNotIp } from "../validation/stored-add
 import { ingressWarnings } from "../validation/network-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 const classAnnotation = "kubernetes.io/ingress.class";
 const controllerMax = 250;
@@ -56,7 +56,7 @@ function validateIngress(object: JsonObject): readonly FieldError[] {
   const { rules = [], defaultBackend, tls = [], ingressClassName } = sparse<Ingress>(object).spec ?? {};
   const errors: Errors = [];
   if (rules.length === 0 && defaultBackend === undefined) {
-    const shown = ownField(objectAt(object, "spec") ?? {}, "rules");
+    const shown = fieldOrEmptied(objectAt(object, "spec") ?? {}, "rules");
     errors.push(invalid("spec", shown, "either `defaultBackend` or `rules` must be specified"));
   }
   if (defaultBackend !== undefined) checkBackend(errors, "spec.defaultBackend", defaultBackend);

@@ -188,7 +188,7 @@ function checkScopeSelector(errors: Errors, spec: ResourceQuotaSpec, selector: J
   const names = expressions.map(({ scopeName }) => scopeName);
   for (const pair of [effort, timing]) {
     if (pair.every((scope) => names.includes(scope))) {
-      errors.push(invalid(path, spec.scopes === undefined ? undefined : [...spec.scopes], "conflicting scopes"));
+      errors.push(invalid(path, fieldOrEmptied(spec as JsonObject, "scopes"), "conflicting scopes"));
     }
   }
 }

@@ -11,6 +11,7 @@ import {
   objectAt,
   textAt,
   validateFinalizer,
+  validateObjectMetaUpdate,
 } from "@triarch/apimachinery";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
@@ -77,6 +78,8 @@ function prepareForFinalize(next: MutableObject, old: JsonObject): void {
 /** The rules of the `namespaces/finalize` subresource. */
 export const namespaceFinalize = {
   prepare: prepareForFinalize,
-  validate: (next: JsonObject): readonly FieldError[] =>
-    finalizersOf(next).flatMap((finalizer, i) => validateFinalizer(finalizer, `spec.finalizers[${i}]`)),
+  validate: (next: JsonObject, old?: JsonObject): readonly FieldError[] => [
+    ...(old ? validateObjectMetaUpdate(next, old, { namespaced: false, nameCheck: dns1123Label }, ["change"]) : []),
+    ...finalizersOf(next).flatMap((finalizer, i) => validateFinalizer(finalizer, `spec.finalizers[${i}]`)),
+  ],
 };

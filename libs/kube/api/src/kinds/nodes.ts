@@ -52,14 +52,8 @@ export const nodes: KindStrategy = defineStrategy({
   selectorValues: (object) => ({
     "spec.unschedulable": String(objectAt(object, "spec")?.["unschedulable"] === true),
   }),
-  prepareCreate: (object) => {
-    matchPodCidrs(childOf(object, "spec"));
-    dropUnread(object, {});
-  },
-  prepareUpdate: (next, old) => {
-    matchPodCidrs(childOf(next, "spec"));
-    dropUnread(next, old);
-  },
+  prepareCreate: (object) => dropUnread(object, {}),
+  prepareUpdate: (next, old) => dropUnread(next, old),
   prepareStatusUpdate: (next, old) => dropUnread(next, old),
   warnings: nodeWarnings,
   validate: validateNode,
@@ -94,16 +88,6 @@ function checkReported(errors: Errors, node: JsonObject): void {
   checkAmounts(errors, node);
   checkDeclaredFeatures(errors, "status.declaredFeatures", typed<Node>(node).status?.declaredFeatures ?? []);
   checkAddresses(errors, node);
-}
-
-/**
- * Keeps `podCIDR` equal to the first of `podCIDRs`. If they differ, `podCIDR` wins, because old clients set only that.
- */
-function matchPodCidrs(spec: MutableObject): void {
-  const cidr = textAt(spec, "podCIDR");
-  const cidrs = listAt(spec, "podCIDRs") as readonly string[];
-  if (cidr !== "" && cidr !== cidrs[0]) spec["podCIDRs"] = [cidr];
-  else if (cidrs[0] !== undefined) spec["podCIDR"] = cidrs[0];
 }
 
 /** Drops the removed dynamic kubelet configuration fields, unless the old node has them. */

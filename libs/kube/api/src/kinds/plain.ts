@@ -31,8 +31,8 @@ export const plainKinds: Readonly<Record<string, PlainRules>> = {
       return isObject(data) ? [] : [required("data", "data must be a valid JSON object")];
     },
     validateChange: (next, old) => {
-      const data = objectAt(next, "data");
-      return deepEqual(data, objectAt(old, "data")) ? [] : [immutable("data", data)];
+      const data = ownField(next, "data");
+      return deepEqual(data, ownField(old, "data")) ? [] : [immutable("data", data)];
     },
   },
 };

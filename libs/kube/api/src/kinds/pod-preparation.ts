@@ -19,6 +19,7 @@ import { appArmorAnnotation, appArmorProfileOf } from "../validation/pod-annotat
 
 /** A pod's container lists, in the order in which Kubernetes visits them. */
 const containerLists = ["initContainers", "containers", "ephemeralContainers"] as const;
+const appArmorWarningsMax = 100;
 /** Projected volume sources whose feature gates are off. */
 const unservedProjections = ["clusterTrustBundle", "podCertificate"];
 
@@ -76,13 +77,13 @@ function projections(spec: JsonObject): readonly JsonObject[] {
 }
 
 /** Applies the changes that a new pod gets in addition to its defaults. */
-export function prepareNewPod(pod: MutableObject, nowMs: number): void {
+export function prepareNewPod(pod: MutableObject, nowMs: number, warnings: string[]): void {
   const spec = childOf(pod, "spec");
   dropUnservedPodFields(spec, undefined);
   if (listAt(spec, "schedulingGates").length > 0) childOf(pod, "status")["conditions"] = [gatedCondition(nowMs)];
   const labels = objectAt(objectAt(pod, "metadata") ?? {}, "labels") ?? {};
   for (const term of termsOf(spec)) takeUpLabels(term, labels);
-  profilesFromAnnotations(pod, spec);
+  profilesFromAnnotations(pod, spec, warnings);
 }
 
 function gatedCondition(nowMs: number): MutableObject {
@@ -127,7 +128,7 @@ function takeUpLabels(term: JsonObject, labels: JsonObject): void {
 }
 
 /** Copies the deprecated AppArmor annotations to container fields, unless the pod-level profile is the same. */
-function profilesFromAnnotations(pod: JsonObject, spec: JsonObject): void {
+function profilesFromAnnotations(pod: JsonObject, spec: JsonObject, warnings: string[]): void {
   if (textAt(objectAt(spec, "os"), "name") === "windows") return;
   const { appArmorProfile: ofPod } = typed<PodSecurityContext>(objectAt(spec, "securityContext") ?? {});
   const annotations = objectAt(objectAt(pod, "metadata") ?? {}, "annotations") ?? {};
@@ -135,8 +136,12 @@ function profilesFromAnnotations(pod: JsonObject, spec: JsonObject): void {
     if (!isObject(container)) continue;
     const context = objectAt(container, "securityContext");
     if (objectAt(context ?? {}, "appArmorProfile") !== undefined) continue;
-    const profile = appArmorProfileOf(textAt(annotations, `${appArmorAnnotation}${textAt(container, "name")}`));
-    if (profile === undefined || sameProfile(profile, ofPod)) continue;
+    const key = `${appArmorAnnotation}${textAt(container, "name")}`;
+    const profile = appArmorProfileOf(textAt(annotations, key));
+    if (!Object.hasOwn(annotations, key) || (profile !== undefined && sameProfile(profile, ofPod))) continue;
+    if (warnings.length < appArmorWarningsMax)
+      warnings.push(`metadata.annotations[${key}]: deprecated since v1.30; use the "appArmorProfile" field instead`);
+    if (profile === undefined) continue;
     childOf(container as MutableObject, "securityContext")["appArmorProfile"] = { ...profile };
   }
 }

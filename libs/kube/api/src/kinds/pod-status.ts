@@ -9,7 +9,6 @@ import {
   type FieldError,
   forbidden,
   invalid,
-  ipFamily,
   isObject,
   type JsonObject,
   labelKey,
@@ -19,15 +18,14 @@ import {
   type Pod,
   type PodExtendedResourceClaimStatus,
   type PodSpec,
-  type PodStatus,
   required,
   textAt,
   typed,
-  validIp,
 } from "@triarch/apimachinery";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkEnum, checkRange, checkText, type Errors, immutable } from "../validation/basics.ts";
 import { firstIndexOf } from "../validation/list-index.ts";
+import { checkStatusIps } from "../validation/pod-ips.ts";
 
 const conditionsOfKubernetes = ["PodScheduled", "Ready", "Initialized"];
 const idMax = 2_147_483_647;
@@ -41,6 +39,9 @@ export function keepStatusFields(status: MutableObject, before: JsonObject): voi
   for (const field of ["resourceClaimStatuses", "extendedResourceClaimStatus"]) {
     if (fieldOrEmptied(status, field) === undefined) carryField(status, before, field);
   }
+  // Its feature gate is off.
+  const gated = "nodeAllocatableResourceClaimStatuses";
+  if (before[gated] === undefined) delete status[gated];
   keepGeneration(status, before);
   const old = Map.groupBy(listAt(before, "conditions").filter(isObject).reverse(), (condition) =>
     textAt(condition, "type"),
@@ -78,11 +79,10 @@ export function validatePodStatus(next: JsonObject, old: JsonObject): readonly F
   checkTerminatedContainers(errors, next, old);
   checkClaims(errors, next);
   checkExtendedClaim(errors, "status.extendedResourceClaimStatus", status.extendedResourceClaimStatus, spec);
-  checkPodIps(errors, status);
-  checkHostIps(errors, status);
+  checkStatusIps(errors, status, before);
   for (const list of statusLists) {
     (status[list] ?? []).forEach((containerStatus, i) =>
-      checkUser(errors, `status.${list}[${i}].linux`, containerStatus, spec),
+      checkUser(errors, `status.${list}[${i}].user.linux`, containerStatus, spec),
     );
   }
   checkAllocated(errors, "status.containerStatuses", status.containerStatuses, spec?.containers ?? []);
@@ -247,31 +247,6 @@ function checkExtendedClaim(
   });
   if (claim === "") errors.push(required(`${path}.resourceClaimName`));
   else checkText(errors, `${path}.resourceClaimName`, claim, dns1123Subdomain);
-}
-
-function checkPodIps(errors: Errors, status: PodStatus): void {
-  checkIps(errors, "status.podIPs", status.podIPs ?? []);
-}
-
-function checkHostIps(errors: Errors, status: PodStatus): void {
-  const ips = status.hostIPs ?? [];
-  const first = ips[0]?.ip ?? "";
-  if (ips.length > 0 && first !== (status.hostIP ?? "")) {
-    errors.push(invalid("status.hostIPs[0].ip", first, "must be equal to `hostIP`"));
-  }
-  checkIps(errors, "status.hostIPs", ips);
-}
-
-/** Allows at most one IP per family. */
-function checkIps(errors: Errors, path: string, ips: readonly { readonly ip: string }[]): void {
-  const texts = ips.map(({ ip }) => ip ?? "");
-  texts.forEach((ip, i) => checkText(errors, `${path}[${i}]`, ip, validIp));
-  if (texts.length < 2) return;
-  const families = new Set(texts.map(ipFamily));
-  if (families.size !== 2 || texts.length > 2) {
-    const text = "may specify no more than one IP for each IP family";
-    errors.push(invalid(path, ips, text));
-  }
 }
 
 function checkUser(errors: Errors, path: string, status: ContainerStatus, spec: PodSpec | undefined): void {

@@ -69,7 +69,16 @@ function confine(next: MutableObject, old: JsonObject, change: (spec: MutableObj
   const meta = childOf(next, "metadata");
   const kept = deepCopy(old);
   const keptMeta = childOf(kept, "metadata");
-  for (const key of ["name", "namespace", "uid", "resourceVersion", "managedFields"]) carryField(keptMeta, meta, key);
+  for (const key of [
+    "name",
+    "generateName",
+    "namespace",
+    "uid",
+    "resourceVersion",
+    "managedFields",
+    "deletionGracePeriodSeconds",
+  ])
+    carryField(keptMeta, meta, key);
   change(childOf(kept, "spec"));
   const changed = !semanticEqual(objectAt(kept, "spec"), objectAt(old, "spec"));
   if (changed) keptMeta["generation"] = generationOf(old) + 1;

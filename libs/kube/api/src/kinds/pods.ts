@@ -36,13 +36,14 @@ export const pods: KindStrategy = defineStrategy({
   namespaced: true,
   generationFields: ["spec"],
   initialStatus: { phase: "Pending" },
-  prepareCreate: (object, { nowMs }) => {
+  prepareCreate: (object, { nowMs, warnings = [] }) => {
     childOf(object, "status")["qosClass"] = qosClass(object);
-    prepareNewPod(object, nowMs);
+    prepareNewPod(object, nowMs, warnings);
   },
   prepareUpdate: (next, old) => dropUnservedPodFields(childOf(next, "spec"), objectAt(old, "spec") ?? {}),
   prepareStatusUpdate: (next, old) => {
-    carryField(childOf(next, "metadata"), objectAt(old, "metadata") ?? {}, "ownerReferences");
+    for (const field of ["ownerReferences", "deletionTimestamp"])
+      carryField(childOf(next, "metadata"), objectAt(old, "metadata") ?? {}, field);
     keepStatusFields(childOf(next, "status"), objectAt(old, "status") ?? {});
   },
   warnings: podWarnings,

@@ -19,7 +19,7 @@ import {
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { checkNonNegative, type Errors } from "../validation/basics.ts";
 import { validatePodTemplate } from "../validation/pod-template.ts";
-import { namedWorkloadWarnings } from "../validation/workload-warnings.ts";
+import { namedWorkloadWarnings, workloadWarnings } from "../validation/workload-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import { dropUnservedTemplateFields } from "./pod-preparation.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
@@ -29,7 +29,8 @@ export const replicationControllers: KindStrategy = defineStrategy({
   namespaced: true,
   nameCheck: declaredSubdomain,
   generationFields: ["spec"],
-  warnings: namedWorkloadWarnings,
+  // On an update, Kubernetes warns about the old template and not the new one.
+  warnings: (object, old) => (old === undefined ? namedWorkloadWarnings(object) : workloadWarnings(old, object)),
   initialStatus: { replicas: 0 },
   metaPasses: ["change"],
   defaultPropagationPolicy: "Orphan",

@@ -45,9 +45,9 @@ export const resourceSlices: KindStrategy = defineStrategy({
     dropUnservedFields(object);
     stampTaints(object, nowMs);
   },
-  prepareUpdate: (next, old, { nowMs }) => {
+  prepareUpdate: (next, _old, { nowMs }) => stampTaints(next, nowMs),
+  dropAfterGeneration: (next, old) => {
     if (!devicesOf(old).some(hasUnservedFields)) dropUnservedFields(next);
-    stampTaints(next, nowMs);
   },
   validate: (object, old) => {
     const document = objectAt(object, "spec") ?? {};

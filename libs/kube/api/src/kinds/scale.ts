@@ -60,13 +60,23 @@ export function statusCounts(object: JsonObject, fields: readonly string[]): rea
 }
 
 /** No count may exceed `replicas`, and `availableReplicas` may not exceed `readyReplicas`. */
-export function statusOrder(object: JsonObject, sorts: readonly string[]): readonly FieldError[] {
+export function statusOrder(
+  object: JsonObject,
+  sorts: readonly string[],
+  readyName = "readyReplicas",
+): readonly FieldError[] {
   const status = objectAt(object, "status");
   const count = (field: string): number => numberAt(status, field) ?? 0;
   const pairs = [...sorts.map((sort) => [sort, "replicas"] as const), ["availableReplicas", "readyReplicas"] as const];
   return pairs
     .filter(([field, bound]) => count(field) > count(bound))
-    .map(([field, bound]) => invalid(`status.${field}`, count(field), `cannot be greater than status.${bound}`));
+    .map(([field, bound]) =>
+      invalid(
+        `status.${field}`,
+        count(field),
+        `cannot be greater than ${bound === "replicas" ? "status.replicas" : readyName}`,
+      ),
+    );
 }
 
 /** `collisionCount`, which keeps revision names unique, must not decrease. */

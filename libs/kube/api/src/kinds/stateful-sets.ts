@@ -24,7 +24,6 @@ import {
   type Errors,
   isZeroIntOrPercent,
 } from "../validation/basics.ts";
-import { goStruct } from "../validation/changes.ts";
 import { validateWorkload, type WorkloadRules } from "../validation/pod-template.ts";
 import { checkClaimSpec } from "../validation/storage.ts";
 import { statefulSetWarnings } from "../validation/workload-warnings.ts";
@@ -114,7 +113,11 @@ export const statefulSets: KindStrategy = defineStrategy({
       "observedGeneration",
       "collisionCount",
     ]),
-    ...statusOrder(next, ["readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas"]),
+    ...statusOrder(
+      next,
+      ["readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas"],
+      "status.readyReplicas",
+    ),
     ...collisionChange(next, old),
   ],
 });
@@ -122,14 +125,18 @@ export const statefulSets: KindStrategy = defineStrategy({
 function checkUpdateStrategy(errors: Errors, strategy: JsonObject): void {
   const path = "spec.updateStrategy";
   const { type = "", rollingUpdate } = typed<NonNullable<StatefulSetSpec["updateStrategy"]>>(strategy);
+  const shownUpdate = {
+    Partition: rollingUpdate?.partition ?? 0,
+    MaxUnavailable: rollingUpdate?.maxUnavailable ?? null,
+  };
   if (type === "") errors.push(required(path));
   else if (type === "OnDelete") {
     const text = "only allowed for updateStrategy 'RollingUpdate'";
     if (rollingUpdate !== undefined) {
-      errors.push(invalid(`${path}.rollingUpdate`, objectAt(strategy, "rollingUpdate"), text));
+      errors.push(invalid(`${path}.rollingUpdate`, shownUpdate, text));
     }
   } else if (type !== "RollingUpdate") {
-    const shown = goStruct("io.k8s.api.apps.v1.StatefulSetUpdateStrategy", strategy);
+    const shown = { Type: type, RollingUpdate: rollingUpdate === undefined ? null : shownUpdate };
     errors.push(invalid(path, shown, "must be 'RollingUpdate' or 'OnDelete'"));
   } else if (rollingUpdate !== undefined) {
     checkNonNegative(errors, `${path}.rollingUpdate.partition`, rollingUpdate.partition);

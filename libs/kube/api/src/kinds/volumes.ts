@@ -57,7 +57,7 @@ export const persistentVolumes: KindStrategy = defineStrategy({
     childOf(object, "status")["lastPhaseTransitionTime"] = timeText(nowMs);
   },
   prepareStatusUpdate: (next, old, { nowMs }) => keepTransitionTime(next, old, nowMs),
-  validate: validateVolume,
+  validate: (object, old) => [...validateVolume(object), ...validateMountOptions(object, old)],
   validateChange: (next, old) => {
     const [spec, before] = [specOf(next), specOf(old)];
     // Kubernetes validates an updated volume twice, as a volume and as part of the update.
@@ -104,6 +104,31 @@ function validateVolume(object: JsonObject): readonly FieldError[] {
   const errors: Errors = [];
   checkPersistentVolumeSpec(errors, "spec", specOf(object), textAt(objectAt(object, "metadata"), "name"));
   return errors;
+}
+
+const mountOptionsAnnotation = "volume.beta.kubernetes.io/mount-options";
+const sourcesWithoutOptions = [
+  "hostPath",
+  "flocker",
+  "fc",
+  "flexVolume",
+  "portworxVolume",
+  "scaleIO",
+  "local",
+  "storageos",
+  "csi",
+];
+
+/** A volume that an earlier release stored with the annotation may keep it. */
+function validateMountOptions(volume: JsonObject, old: JsonObject = {}): readonly FieldError[] {
+  const isAnnotated = (object: JsonObject): boolean =>
+    Object.hasOwn(objectAt(objectAt(object, "metadata") ?? {}, "annotations") ?? {}, mountOptionsAnnotation);
+  if (!isAnnotated(volume) || isAnnotated(old)) return [];
+  const sources = persistentVolumeSources.filter((source) => Object.hasOwn(specOf(volume), source));
+  if (sources.some((source) => !sourcesWithoutOptions.includes(source))) return [];
+  return [
+    forbidden(`metadata.annotations.${mountOptionsAnnotation}`, "may not specify mount options for this volume type"),
+  ];
 }
 
 function sourceOf(spec: JsonObject): JsonObject {

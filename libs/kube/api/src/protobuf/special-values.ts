@@ -44,6 +44,8 @@ function readSmall(reader: Reader, end: number, read: (field: number, wireType: 
 
 /** @returns null for a time that was never set */
 export function readTime(reader: Reader, end: number, form: "time" | "microTime"): string | null {
+  // An unset time is an empty message. The start of 1970 has both fields, with the value 0.
+  if (reader.pos === end) return null;
   let seconds = 0;
   let nanos = 0;
   readSmall(reader, end, (field, wireType) => {
@@ -53,7 +55,7 @@ export function readTime(reader: Reader, end: number, form: "time" | "microTime"
     else return false;
     return true;
   });
-  if (seconds === 0 && nanos === 0) return null;
+
   return form === "time" ? timeText(seconds * 1000) : microTimeText(seconds * 1000 + nanos / 1_000_000);
 }
 

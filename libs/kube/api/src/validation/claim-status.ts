@@ -2,13 +2,17 @@
 import {
   type AllocatedDeviceStatus,
   type AllocationResult,
+  childOf,
   type DeviceRequestAllocationResult,
   dns1123Label,
   type FieldError,
   forbidden,
   interfaceAddress,
   invalid,
+  isObject,
   type JsonObject,
+  listAt,
+  type MutableObject,
   type NetworkDeviceData,
   type NodeSelectorTerm,
   objectAt,
@@ -102,6 +106,22 @@ function checkReserved(
   errors.push(forbidden(field, text));
 }
 
+/** Drops the status of the devices that this update deallocates. */
+export function dropDeallocatedDevices(next: MutableObject, old: JsonObject): void {
+  const keysOf = (claim: JsonObject): ReadonlySet<string> =>
+    new Set(sparse<ResourceV1ResourceClaim>(claim).status?.allocation?.devices?.results?.map(deviceKey));
+  const [now, before] = [keysOf(next), keysOf(old)];
+  const status = childOf(next, "status");
+  const kept = listAt(status, "devices")
+    .filter(isObject)
+    .filter((device) => {
+      const key = deviceKey(sparse<AllocatedDeviceStatus>(device));
+      return now.has(key) || !before.has(key);
+    });
+  if (kept.length > 0) status["devices"] = kept as MutableObject[];
+  else delete status["devices"];
+}
+
 interface DeviceId {
   readonly driver?: string;
   readonly pool?: string;
@@ -166,7 +186,13 @@ function checkDeviceStatus(
   checkDeviceId(errors, path, device);
   if (shareID !== undefined) checkShareId(errors, `${path}.shareID`, shareID);
   if (!allocated.has(deviceKey(device))) {
-    errors.push(invalid(path, deviceKey(device), "must be an allocated device in the claim"));
+    const shown = {
+      Driver: device.driver ?? "",
+      Pool: device.pool ?? "",
+      Device: device.device ?? "",
+      ShareID: shareID ?? "",
+    };
+    errors.push(invalid(path, shown, "must be an allocated device in the claim"));
   }
   if (conditions.length > conditionsMax) {
     errors.push(tooMany(`${path}.conditions`, conditions.length, conditionsMax));

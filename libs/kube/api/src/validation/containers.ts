@@ -12,6 +12,7 @@ import {
   type JsonObject,
   notFoundField,
   notSupported,
+  objectAt,
   portName,
   required,
   tooMany,
@@ -24,6 +25,7 @@ import { checkRequirements } from "./resources.ts";
 import { checkSecurityContext } from "./security.ts";
 import { pullPolicies } from "./volumes.ts";
 import { listHas } from "./list-index.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 const messagePolicies = ["File", "FallbackToLogsOnError"];
 const restartPolicies = ["Always", "Never", "OnFailure"];
@@ -70,7 +72,9 @@ export function checkInitContainers(
   containers.forEach((container, i) => {
     const field = `${path}[${i}]`;
     checkContainer(errors, field, container, context);
-    checkRestartRules(errors, field, container);
+    // Without a restart policy, the rules of an init container are not validated one by one.
+    if (container.restartPolicy === undefined) checkRestartPolicy(errors, field, container);
+    else checkRestartRules(errors, field, container);
     if (names.has(container.name)) errors.push(duplicate(`${field}.name`, container.name));
     else if ((container.name ?? "") !== "") names.add(container.name);
     checkHostPorts(errors, path, [container]);
@@ -111,7 +115,7 @@ export function checkEphemeralContainers(
     }
     const text = "cannot be set for an Ephemeral Container";
     for (const name of forbiddenInEphemeral) {
-      if (isSet((container as unknown as JsonObject)[name])) errors.push(forbidden(`${field}.${name}`, text));
+      if (isSet(container as unknown as JsonObject, name)) errors.push(forbidden(`${field}.${name}`, text));
     }
     (container.volumeMounts ?? []).forEach((mount, j) => {
       for (const name of ["subPath", "subPathExpr"] as const) {
@@ -140,9 +144,11 @@ export function checkImagePadding(errors: Errors, path: string, { image = "" }: 
   errors.push(invalid(`${path}.image`, image, "must not have leading or trailing whitespace"));
 }
 
-/** Go encodes unset resources as `resources: {}`. */
-function isSet(value: JsonObject[string]): boolean {
-  return value !== undefined && !(typeof value === "object" && value !== null && Object.keys(value).length === 0);
+/** An empty list counts as set. Go encodes unset resources as `resources: {}`. */
+function isSet(container: JsonObject, name: string): boolean {
+  if (name !== "resources") return fieldOrEmptied(container, name) !== undefined;
+  const resources = objectAt(container, name) ?? {};
+  return ["limits", "requests", "claims"].some((field) => fieldOrEmptied(resources, field) !== undefined);
 }
 
 function checkContainer(errors: Errors, path: string, container: Container, context: ContainerContext): void {
@@ -168,14 +174,19 @@ function checkHooksAndProbes(errors: Errors, path: string, container: Container,
   }
 }
 
-/** Validates the container's own restart policy and rules, which override those of the pod. */
-function checkRestartRules(errors: Errors, path: string, container: Container): void {
+function checkRestartPolicy(errors: Errors, path: string, container: Container): void {
   const { restartPolicy, restartPolicyRules: rules = [] } = container;
   if (restartPolicy !== undefined) {
     checkEnum(errors, `${path}.restartPolicy`, restartPolicy, restartPolicies, "unsupported");
   } else if (rules.length > 0) {
     errors.push(required(`${path}.restartPolicy`, "must specify restartPolicy when restart rules are used"));
   }
+}
+
+/** Validates the container's own restart policy and rules, which override those of the pod. */
+function checkRestartRules(errors: Errors, path: string, container: Container): void {
+  const { restartPolicyRules: rules = [] } = container;
+  checkRestartPolicy(errors, path, container);
   const list = `${path}.restartPolicyRules`;
   if (rules.length > restartRulesMax) errors.push(tooMany(list, rules.length, restartRulesMax));
   rules.forEach(({ action = "", exitCodes }: Partial<ContainerRestartRule>, i) => {
@@ -236,7 +247,7 @@ function checkResizePolicy(
     checkEnum(errors, path, resourceName, ["cpu", "memory"]);
     checkEnum(errors, path, restartPolicy, ["NotRequired", "RestartContainer"]);
     if (podRestartPolicy === "Never" && restartPolicy !== "NotRequired") {
-      errors.push(invalid(path, restartPolicy, "must be 'NotRequired' when `restartPolicy` is 'Never'"));
+      errors.push(invalid(path, restartPolicy, "must be 'NotRequired' when pod `restartPolicy` is 'Never'"));
     }
   });
 }

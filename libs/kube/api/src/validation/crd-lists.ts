@@ -1,8 +1,9 @@
 // Validates `x-kubernetes-list-type` and its requirements on the items in a custom resource's schema.
-import { forbidden, invalid, type JsonValue, notSupported, required } from "@triarch/apimachinery";
+import { forbidden, invalid, isList, type JsonValue, notSupported, required } from "@triarch/apimachinery";
 import type { Errors } from "./basics.ts";
-import { schemaAt, type SchemaNode } from "./crd-tree.ts";
+import { schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
 import { firstIndexOf } from "./list-index.ts";
+import { shownSchema } from "./crd-shown.ts";
 
 const typeField = "x-kubernetes-list-type";
 const mapField = "x-kubernetes-map-type";
@@ -42,7 +43,10 @@ function checkMapList(errors: Errors, path: string, node: SchemaNode, keys: read
   }
   const items = schemaAt(node, "items");
   if (items === undefined) {
-    const shown: JsonValue = { Schema: null, JSONSchemas: null };
+    const shown: JsonValue = {
+      Schema: null,
+      JSONSchemas: isList(node.items) ? schemasAt(node, "items").map(shownSchema) : null,
+    };
     errors.push(invalid(`${path}.items`, shown, "must only have a single schema if x-kubernetes-list-type is map"));
     return;
   }

@@ -9,6 +9,7 @@ import {
   isNumeric,
   isObject,
   notSupported,
+  objectAt,
   ownField,
   required,
 } from "@triarch/apimachinery";
@@ -21,6 +22,7 @@ import { checkRulePrograms, checkRuleTexts, RuleBudget, type RulePlace, rulesOf 
 import { shownSchema } from "./crd-shown.ts";
 import { structuralErrors, unsupportedProblem } from "./crd-structural.ts";
 import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 const typeNames = ["array", "boolean", "integer", "number", "object", "string"];
 const unsupportedFields = ["id", "additionalItems", "patternProperties", "definitions", "dependencies", "$ref"];
@@ -162,6 +164,11 @@ class Walk {
     for (const combination of ["allOf", "oneOf", "anyOf"]) {
       schemasAt(node, combination).forEach((part, i) => this.visit(`${path}.${combination}[${i}]`, part, combined));
     }
+    for (const field of ["definitions", "dependencies"]) {
+      for (const [name, child] of Object.entries(objectAt(node, field) ?? {})) {
+        if (isObject(child)) this.visit(`${path}.${field}[${name}]`, child, combined);
+      }
+    }
     // List items can be correlated with old ones only by their keys.
     const items = schemaAt(node, "items");
     const isFollowed = node["x-kubernetes-list-type"] === "map";
@@ -186,7 +193,8 @@ function checkSupported(errors: Errors, path: string, node: SchemaNode, place: P
     errors.push(forbidden(`${path}.default`, `must not be set ${place.noDefaults}`));
   }
   for (const field of unsupportedFields) {
-    if (node[field] !== undefined) errors.push(forbidden(`${path}.${field}`, `${field} is not supported`));
+    const value = field === "dependencies" ? fieldOrEmptied(node, field) : node[field];
+    if (value !== undefined) errors.push(forbidden(`${path}.${field}`, `${field} is not supported`));
   }
   if (type === "null") {
     errors.push(forbidden(`${path}.type`, "type cannot be set to null, use nullable as an alternative"));

@@ -6,9 +6,9 @@ import {
   type JsonValue,
   type MutableObject,
   objectAt,
-  ownField,
   textAt,
 } from "@triarch/apimachinery";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 type Show = (value: JsonValue | undefined) => JsonValue;
 
@@ -79,7 +79,7 @@ const schemaFields: readonly (readonly [goName: string, name: string, show: Show
 ];
 
 export function shownSchema(node: JsonObject): JsonObject {
-  return Object.fromEntries(schemaFields.map(([goName, name, show]) => [goName, show(ownField(node, name))]));
+  return Object.fromEntries(schemaFields.map(([goName, name, show]) => [goName, show(fieldOrEmptied(node, name))]));
 }
 
 export function shownRule(rule: JsonObject): JsonObject {
@@ -97,7 +97,8 @@ export type VersionField = "schema" | "subresources" | "additionalPrinterColumns
 
 /** @param isShared whether all versions share a field, which the internal form then moves to the spec */
 export function shownVersion(version: JsonObject, isShared: (field: VersionField) => boolean): JsonObject {
-  const own = (field: VersionField, show: Show): JsonValue => (isShared(field) ? null : show(version[field]));
+  const own = (field: VersionField, show: Show): JsonValue =>
+    isShared(field) ? null : show(fieldOrEmptied(version, field));
   return {
     Name: textAt(version, "name"),
     Served: version["served"] === true,

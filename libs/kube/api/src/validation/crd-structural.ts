@@ -168,7 +168,7 @@ function checkNested(errors: Errors, path: string, node: SchemaNode, skipped: Sk
     const value = node[field];
     const isVoid =
       value === undefined || value === false || value === "" || (Array.isArray(value) && value.length === 0);
-    const isAbsent = isVoid && !(value === false && (field === "additionalProperties" || field === "default"));
+    const isAbsent = isVoid && !((value === false || value === "" || Array.isArray(value)) && field === "default");
     if (!isAbsent) errors.push(forbidden(`${path}.${field}`, `${text} to be structural`));
   }
 }

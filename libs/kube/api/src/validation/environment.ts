@@ -126,7 +126,7 @@ export function checkFieldRef(
   if (apiVersion === "") errors.push(required(`${path}.apiVersion`));
   else if (fieldPath === "") errors.push(required(field));
   else if (apiVersion !== "v1") {
-    errors.push(invalid(field, fieldPath, `error converting fieldPath: unsupported pod version: ${apiVersion}`));
+    errors.push(invalid(field, given, `error converting fieldPath: unsupported pod version: ${apiVersion}`));
   } else {
     const [, map = fieldPath, key] = subscripted.exec(fieldPath) ?? [];
     if (key !== undefined && (map === "metadata.annotations" || map === "metadata.labels")) {

@@ -167,11 +167,11 @@ function checkIndexes(errors: Errors, change: Change): void {
 
 function checkCounts(errors: Errors, change: Change): void {
   const { status, before } = change;
-  const { terminating = 0, ready = 0, active = 0 } = status;
+  const { terminating = 0, ready, active = 0 } = status;
   if (terminating > 0 && isFinished(status) && (!isFinished(before) || fieldChanged(change, "terminating"))) {
     errors.push(invalid("status.terminating", terminating, "terminating>0 is invalid for finished job"));
   }
-  if (ready > active && fieldChanged(change, "ready", "active")) {
+  if (ready !== undefined && ready > active && fieldChanged(change, "ready", "active")) {
     errors.push(invalid("status.ready", ready, "cannot set more ready pods than active"));
   }
 }

@@ -1,15 +1,18 @@
 // Checks the certificate and key of a `kubernetes.io/tls` Secret. Any content is stored, but users often paste the
 // wrong file, so a warning with Go's message describes what was found.
-import { pemBlocks } from "./pem.ts";
+import { certificateProblem, pemBlocks } from "./pem.ts";
 
 /**
- * Checks only the types of the PEM blocks, not whether the key matches the certificate.
+ * Checks the types of the PEM blocks and the outline of the certificate, not whether the key matches the certificate.
  *
  * @param certificate base64, as in the JSON field
  * @returns a warning, or undefined if both a certificate and a key are present
  */
 export function keyPairProblem(certificate: string, key: string): string | undefined {
-  return missingCertificate(labelsOf(certificate)) ?? missingKey(labelsOf(key));
+  const leaf = pemBlocks(certificate).find(({ label }) => label === "CERTIFICATE");
+  return (
+    missingCertificate(labelsOf(certificate)) ?? missingKey(labelsOf(key)) ?? (leaf && certificateProblem(leaf.bytes))
+  );
 }
 
 function missingCertificate(labels: readonly string[]): string | undefined {

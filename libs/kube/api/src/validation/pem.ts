@@ -13,6 +13,8 @@ export interface PemBlock {
 const blockPattern = /-----BEGIN ([A-Z0-9 ]+)-----\r?\n((?:[A-Za-z-]+: .*\r?\n)*)([A-Za-z0-9+/=\s]*?)-----END \1-----/g;
 const sequenceTag = 0x30;
 const bitStringTag = 0x03;
+const integerTag = 0x02;
+const versionTag = 0xa0;
 const requestLabel = "CERTIFICATE REQUEST";
 /** The object identifier 2.5.4.10 (organizationName). */
 const organizationName = "55040a";
@@ -44,9 +46,31 @@ export function certificatesProblem(field: string): string | undefined {
     if (label !== "CERTIFICATE") return `only CERTIFICATE PEM blocks are allowed, found ${JSON.stringify(label)}`;
     if (hasHeaders) return "no PEM block headers are permitted";
     if (bytes.length === 0) return "found CERTIFICATE PEM block containing 0 certificates";
-    if (!isSigned(bytes)) return "x509: malformed certificate";
+    const problem = certificateProblem(bytes);
+    if (problem !== undefined) return problem;
   }
   return blocks.length === 0 ? "must contain at least one CERTIFICATE PEM block" : undefined;
+}
+
+/** The elements that a certificate's signed content starts with, after an optional version. */
+const certificateParts = [
+  [integerTag, "serial number"],
+  [sequenceTag, "signature algorithm identifier"],
+  [sequenceTag, "issuer"],
+  [sequenceTag, "validity"],
+  // Go's message for the subject names the issuer.
+  [sequenceTag, "issuer"],
+  [sequenceTag, "spki"],
+] as const;
+
+/** Checks the outline of a certificate, and not the content of its names, times or key. */
+export function certificateProblem(bytes: Uint8Array): string | undefined {
+  const [content] = isSigned(bytes) ? elementsOf(bytes, elementAt(bytes, 0)?.start ?? 0, bytes.length) : [];
+  if (content === undefined) return "x509: malformed certificate";
+  const elements = elementsOf(bytes, content.start, content.end);
+  const start = elements[0]?.tag === versionTag ? 1 : 0;
+  const missing = certificateParts.find(([tag], i) => elements[start + i]?.tag !== tag);
+  return missing === undefined ? undefined : `x509: malformed ${missing[1]}`;
 }
 
 /** Returns an error message unless the field holds at least one certificate for a CA bundle. */

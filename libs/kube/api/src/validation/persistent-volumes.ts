@@ -101,7 +101,8 @@ export function checkInlineVolumeSpec(errors: Errors, path: string, object: Json
     errors.push(forbidden(`${path}.persistentVolumeReclaimPolicy`, `may only be Retain ${inline}`));
   }
   if (spec.nodeAffinity !== undefined) reject("nodeAffinity");
-  checkSource(errors, path, object, "");
+  const { nodeAffinity: _, ...withoutAffinity } = object;
+  checkSource(errors, path, withoutAffinity, "");
   if ((spec.storageClassName ?? "") !== "") reject("storageClassName");
   if ((spec.volumeMode ?? "Filesystem") !== "Filesystem") {
     errors.push(forbidden(`${path}.volumeMode`, `may not specify volumeMode other than Filesystem ${inline}`));

@@ -33,7 +33,7 @@ export function containersOf(
 export function checkOs(errors: Errors, path: string, spec: Partial<PodSpec>): void {
   if (spec.os === undefined) return;
   const { name = "" }: { readonly name?: string } = spec.os;
-  if (name === "") errors.push(required(`${path}.os.name`, "cannot be empty"));
+  if (name === "") errors.push(required(`${path}.os.name`));
   else if (name === "linux") checkLinux(errors, path, spec);
   else if (name === "windows") checkWindows(errors, path, spec);
   else errors.push(notSupported(`${path}.os`, name, ["linux", "windows"]));

@@ -3,6 +3,7 @@ import {
   compareQuantities,
   forbidden,
   invalid,
+  type JsonObject,
   parseQuantity,
   type PodSpec,
   quantityText,
@@ -10,6 +11,7 @@ import {
 import { type Amounts, aggregateContainerResources } from "../defaults/pod-resources.ts";
 import type { Errors } from "./basics.ts";
 import { checkRequirements, isHugePage, type ResourceList } from "./resources.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 export function checkPodResources(errors: Errors, path: string, spec: Partial<PodSpec>): void {
   const { resources } = spec;
@@ -18,7 +20,7 @@ export function checkPodResources(errors: Errors, path: string, spec: Partial<Po
     errors.push(forbidden(path, "may not be set for a windows pod"));
     return;
   }
-  if (resources.claims !== undefined) {
+  if (fieldOrEmptied(resources as JsonObject, "claims") !== undefined) {
     errors.push(forbidden(`${path}.claims`, "claims may not be set for Resources at pod-level"));
   }
   checkRequirements(errors, path, resources, { claimNames: new Set(), podLevel: true });

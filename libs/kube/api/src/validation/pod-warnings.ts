@@ -94,6 +94,11 @@ export function templateWarnings(object: JsonObject, prefix: string): readonly s
     if (isAnnotated) warnOfProfiles(warnings, prefix, { container, annotations, spec });
   }
   warnings.push(...overlappingPorts(containers));
+  if ((spec.terminationGracePeriodSeconds ?? 0) < 0) {
+    warnings.push(
+      `${at}.terminationGracePeriodSeconds: must be >= 0; negative values are invalid and will be treated as 1`,
+    );
+  }
   for (const kind of ["podAffinity", "podAntiAffinity"] as const) {
     warnOfAffinity(warnings, `${at}.affinity.${kind}`, spec.affinity?.[kind]);
   }

@@ -167,7 +167,7 @@ function checkResourceQuantity(
     const texts = resourceName(name);
     if (texts.length > 0) checkText(errors, path, name, () => texts);
     else if (!podLevelNames.includes(name) && !isHugePage(name)) {
-      errors.push(notSupported(path, name, [...podLevelNames, hugePages]));
+      errors.push(notSupported(path, name, [...podLevelNames, hugePages].sort()));
     }
   } else {
     checkText(errors, path, name, containerResourceName);

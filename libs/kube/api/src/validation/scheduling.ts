@@ -189,7 +189,11 @@ export function checkTolerations(errors: Errors, path: string, tolerations: read
       if (value !== "")
         errors.push(invalid(`${field}.operator`, value, "value must be empty when `operator` is 'Exists'"));
     } else {
-      errors.push(notSupported(`${field}.operator`, operator, ["Equal", "Exists"]));
+      // Kubernetes rejects the comparisons, whose feature gate is off, and still lists them as supported.
+      const gated = ["Lt", "Gt"];
+      errors.push(
+        notSupported(`${field}.operator`, operator, ["Equal", "Exists", ...(gated.includes(operator) ? gated : [])]),
+      );
     }
     checkEnum(errors, `${field}.effect`, effect, taintEffects, "allowed");
   });

@@ -8,6 +8,7 @@ import {
   dns1123Subdomain,
   duplicate,
   invalid,
+  type JsonObject,
   labelKey,
   labelValue,
   type NodeSelectorTerm,
@@ -24,6 +25,7 @@ import { checkItems, checkSet } from "./lists.ts";
 import { checkNodeSelector } from "./scheduling.ts";
 import type { Sparse } from "./sparse.ts";
 import { firstIndexOf } from "./list-index.ts";
+import { fieldOrEmptied } from "../structure/emptied.ts";
 
 const attributesMax = 32;
 const attributeValuesMax = 48;
@@ -168,10 +170,22 @@ export function checkBinding(errors: Errors, path: string, binding: Binding): vo
     }
   });
   if (awaited.length === 0 && failures.length > 0) {
-    errors.push(invalid(field, undefined, "bindingConditions are required to use bindingFailureConditions"));
+    errors.push(
+      invalid(
+        field,
+        fieldOrEmptied(binding as JsonObject, "bindingConditions"),
+        "bindingConditions are required to use bindingFailureConditions",
+      ),
+    );
   }
   if (failures.length === 0 && awaited.length > 0) {
-    errors.push(invalid(failureField, undefined, "bindingFailureConditions are required to use bindingConditions"));
+    errors.push(
+      invalid(
+        failureField,
+        fieldOrEmptied(binding as JsonObject, "bindingFailureConditions"),
+        "bindingFailureConditions are required to use bindingConditions",
+      ),
+    );
   }
 }
 

@@ -5,11 +5,13 @@ import {
   type CSIDriver,
   type CSIStorageCapacity,
   type JsonObject,
+  objectAt,
   parseQuantity,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   quantityMilliValue,
+  semanticEqual,
   type StorageClass,
   storageClassAnnotation,
 } from "@triarch/apimachinery";
@@ -102,7 +104,9 @@ export function capacityWarnings(object: JsonObject): readonly string[] {
 /** Tokens that are passed in volume attributes may end up in a driver's log. */
 export function driverWarnings(object: JsonObject, old?: JsonObject): readonly string[] {
   const { tokenRequests = [], serviceAccountTokenInSecrets: inSecrets } = sparse<CSIDriver>(object).spec ?? {};
-  if (old !== undefined || tokenRequests.length === 0 || inSecrets !== undefined) return [];
+  if (tokenRequests.length === 0 || inSecrets !== undefined) return [];
+  if (semanticEqual(objectAt(old ?? {}, "spec")?.["tokenRequests"], objectAt(object, "spec")?.["tokenRequests"]))
+    return [];
   const instead = "if supported by this CSI driver, set to true to prevent possible logging of tokens";
   return [`spec.serviceAccountTokenInSecrets is unset; ${instead} in volume attributes`];
 }

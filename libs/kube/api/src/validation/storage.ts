@@ -69,7 +69,8 @@ function checkDataSources(
     checkText(errors, `${path}.dataSourceRef.namespace`, namespace, dns1123Label);
   }
   if (dataSource === undefined || dataSourceRef === undefined) return;
-  const shown = `${path}.dataSource`;
+  // Kubernetes reports a field path as the value, and a path has no JSON fields.
+  const shown = {};
   if (namespace !== "") {
     errors.push(invalid(path, shown, "may not be specified when dataSourceRef.namespace is specified"));
   } else if (

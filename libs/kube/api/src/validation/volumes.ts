@@ -11,8 +11,6 @@ import {
   required,
   textAt,
   typed,
-  validateAnnotations,
-  validateLabels,
   type Volume,
 } from "@triarch/apimachinery";
 import { checkEnum, checkRequiredText, checkText, type Errors } from "./basics.ts";
@@ -27,6 +25,7 @@ import {
   sharedSources,
   sourcePaths,
 } from "./volume-sources.ts";
+import { checkTemplateMetadata } from "./template-metadata.ts";
 
 export const pullPolicies = ["Always", "IfNotPresent", "Never"];
 
@@ -209,10 +208,6 @@ function checkEphemeral(errors: Errors, { path, field, pod }: SourcePlace, volum
 /** Of the metadata only labels and annotations are used, so nothing else may be set. */
 function checkClaimTemplate(errors: Errors, path: string, template: PersistentVolumeClaimTemplate): void {
   const { metadata, spec } = typed<Partial<PersistentVolumeClaimTemplate>>(template as unknown as JsonObject);
-  errors.push(...validateAnnotations(metadata?.annotations, `${path}.metadata.annotations`));
-  errors.push(...validateLabels(metadata?.labels, `${path}.metadata.labels`));
-  for (const key of Object.keys(metadata ?? {})) {
-    if (key !== "annotations" && key !== "labels") errors.push(forbidden(`${path}.metadata.${key}`, "cannot be set"));
-  }
+  checkTemplateMetadata(errors, `${path}.metadata`, (metadata ?? {}) as JsonObject);
   checkClaimSpec(errors, `${path}.spec`, spec ?? {});
 }

@@ -90,7 +90,9 @@ function check(value: string, { pattern, text, max, unit = "characters" }: Gramm
 
 /** At most 63 characters: names of namespaces, services and containers. */
 export function dns1123Label(value: string): readonly string[] {
-  return check(value, { pattern: labelRegExp, text: label1123Text, max: label1123Max });
+  const texts = check(value, { pattern: labelRegExp, text: label1123Text, max: label1123Max });
+  if (!texts.includes(label1123Text) || !subdomainRegExp.test(value)) return texts;
+  return texts.with(-1, "must not contain dots");
 }
 
 /** At most 253 characters: the name of most objects. */

@@ -82,16 +82,20 @@ export function validateObjectMetaUpdate(
   const meta = objectAt(next, "metadata") ?? {};
   const oldMeta = objectAt(old, "metadata") ?? {};
   const common = [...objectPass(meta, { ...rules, nameCheck: pathSegment }), ...changePass(meta, oldMeta)];
-  const own = passes.map((pass) => (pass === "object" ? objectPass(meta, rules) : changePass(meta, oldMeta)));
+  const own = passes.map((pass) => (pass === "object" ? objectPass(meta, rules, oldMeta) : changePass(meta, oldMeta)));
   return [...common, ...own.flatMap((errors) => [...errors, ...validateStandardFinalizers(meta, rules)])];
 }
 
-function objectPass(meta: JsonObject, rules: MetaRules): readonly FieldError[] {
+function objectPass(meta: JsonObject, rules: MetaRules, oldMeta?: JsonObject): readonly FieldError[] {
   const path = "metadata";
   const errors: FieldError[] = [];
   const generateName = textAt(meta, "generateName");
   if (generateName !== "") {
-    for (const text of rules.nameCheck(prefixForCheck(generateName))) {
+    // Characters will follow the prefix, so it is a valid start of a path segment even if it is `.` or `..`.
+    const prefix = rules.nameCheck === pathSegment ? `${generateName}a` : prefixForCheck(generateName);
+    // Earlier releases stored prefixes of any length.
+    const isStored = generateName === textAt(oldMeta, "generateName");
+    for (const text of rules.nameCheck(isStored ? prefix.slice(0, 253 - generateNameSuffixLength) : prefix)) {
       errors.push(invalid(`${path}.generateName`, generateName, text));
     }
   }
@@ -145,10 +149,9 @@ function sharedPass(meta: JsonObject): readonly FieldError[] {
   ];
 }
 
-/** A generated name appends characters to its prefix, so the prefix may end with `-`. */
+/** A generated name appends characters to its prefix, so the prefix may end with `-`. Kubernetes then skips two characters. */
 function prefixForCheck(prefix: string): string {
-  const cut = prefix.endsWith("-") && prefix.length > 1 ? `${prefix.slice(0, -1)}a` : prefix;
-  return cut.slice(0, 253 - generateNameSuffixLength);
+  return prefix.endsWith("-") && prefix.length > 1 ? `${prefix.slice(0, -2)}a` : prefix;
 }
 
 function validateNamespace(meta: JsonObject, path: string, namespaced: boolean): readonly FieldError[] {
@@ -231,14 +234,14 @@ function validateOwnerReferences(meta: JsonObject, path: string): readonly Field
       if (name === "") errors.push(invalid(`${field}.name`, name, "must not be empty"));
       if (textAt(owner, "uid") === "") errors.push(invalid(`${field}.uid`, "", "must not be empty"));
       if (kindsThatOwnNothing.has(`${apiVersion}/${kind}`)) {
-        errors.push(invalid(field, owner, `${apiVersion}, Kind=${kind} is disallowed from being an owner`));
+        errors.push(invalid(field, owner, `/${apiVersion}, Kind=${kind} is disallowed from being an owner`));
       }
       if (owner["controller"] === true) {
         if (controller !== undefined) {
           const both = `Only one reference can have Controller set to true. Found "true" in references for ${controller} and ${kind}/${name}`;
           errors.push(invalid(path, listAt(meta, "ownerReferences"), both));
         }
-        controller = `${kind}/${name}`;
+        controller ??= `${kind}/${name}`;
       }
     });
   return errors;

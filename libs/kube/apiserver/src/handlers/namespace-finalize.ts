@@ -1,6 +1,6 @@
-// namespaces/finalize, which the namespace controller calls once a namespace is empty. It writes only spec.finalizers.
+// namespaces/finalize, which the namespace controller calls once a namespace is empty. It keeps the status.
 import { namespaceFinalize } from "@triarch/api";
-import { childOf, deepCopy, deepCopyValue, listAt, notFound, objectAt, StatusError } from "@triarch/apimachinery";
+import { deepCopy, notFound, StatusError } from "@triarch/apimachinery";
 import { negotiate } from "../codec/accept.ts";
 import type { ApiResponse } from "../request/response.ts";
 import { decodeBody } from "../codec/body.ts";
@@ -22,15 +22,7 @@ export async function handleFinalize(call: ResourceCall): Promise<ApiResponse> {
     createIfAbsent: false,
     produce: (current) => {
       if (current === undefined) throw new StatusError(notFound(resource, info.name));
-      const next = deepCopy(current);
-      const sent = objectAt(namespace, "metadata") ?? {};
-      const meta = childOf(next, "metadata");
-      // The update uses the uid and resourceVersion as preconditions.
-      for (const key of ["uid", "resourceVersion"]) meta[key] = deepCopyValue(sent[key] ?? meta[key] ?? "");
-      const finalizers = listAt(objectAt(namespace, "spec") ?? {}, "finalizers").map(deepCopyValue);
-      if (finalizers.length > 0) childOf(next, "spec")["finalizers"] = finalizers;
-      else delete childOf(next, "spec")["finalizers"];
-      return next;
+      return deepCopy(namespace);
     },
   });
   return objectResponse(resource, object, form, viewOptions(call));

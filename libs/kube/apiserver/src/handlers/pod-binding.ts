@@ -14,6 +14,7 @@ import {
   notFound,
   notSupported,
   objectAt,
+  pathSegment,
   required,
   StatusError,
   textAt,
@@ -34,11 +35,14 @@ const subject = { group: "", resource: "pods/binding" };
 export async function handleNamelessBinding(call: ResourceCall): Promise<ApiResponse> {
   const pods = assertDefined(findResource("", "v1", "pods"), "pods are not served");
   const { fieldValidation } = readWriteOptions(call.request.query, "CreateOptions");
-  const name = textAt(
-    objectAt(await decodeBody(call.api.platform, call.request, bindingKind, fieldValidation), "metadata"),
-    "name",
-  );
-  if (name === "") throw new StatusError(badRequest("name is required"));
+  const binding = await decodeBody(call.api.platform, call.request, bindingKind, fieldValidation);
+  const name = textAt(objectAt(binding, "metadata"), "name");
+  targetOf(binding);
+  if (name === "") throw new StatusError(badRequest("Name parameter required."));
+  const problems = pathSegment(name);
+  if (problems.length > 0) {
+    throw new StatusError(badRequest(`Name parameter invalid: ${JSON.stringify(name)}: ${problems.join(";")}`));
+  }
   return handleBinding({ ...call, resource: pods, info: { ...call.info, name, subresource: "binding" } });
 }
 

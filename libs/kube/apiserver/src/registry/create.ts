@@ -134,7 +134,7 @@ async function prepareNamed(registry: Registry, request: CreateRequest, pause: P
   const strategy = strategyFor(resource);
   const nowMs = registry.clock.nowMs();
   prepareMetaForCreate(object, registry.newUid(), nowMs);
-  const context = { nowMs, user: request.user };
+  const context = { nowMs, user: request.user, warnings };
   strategy.prepareForCreate(object, context);
   if (pause !== noPause) await checkObjectSize(registry.platform, object)();
   const hooks = hooksFor(resource);

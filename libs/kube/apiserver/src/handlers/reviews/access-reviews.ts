@@ -18,7 +18,7 @@ import type { ApiResponse } from "../../request/response.ts";
 import { pauseAfterParsing } from "../../request/pause.ts";
 import { selectedValue } from "../../request/request-info.ts";
 import type { ResourceCall } from "../api.ts";
-import { selectorErrors } from "./access-selectors.ts";
+import { ignoredSelectors, selectorErrors } from "./access-selectors.ts";
 import { handleReview, metadataErrors, rejectInvalid } from "./review.ts";
 
 export async function handleSubjectAccessReview(call: ResourceCall): Promise<ApiResponse> {
@@ -53,6 +53,8 @@ export async function handleSelfSubjectRulesReview(call: ResourceCall): Promise<
   return handleReview(call, (review) => {
     const namespace = textAt(objectAt(review, "spec"), "namespace");
     if (namespace === "") throw new StatusError(badRequest("no namespace on request"));
+    // The response repeats nothing of the request.
+    Object.assign(review, { metadata: {}, spec: {} });
     const { user } = call.request;
     // A kubelet's access to pods and Secrets depends on its node, which no rule can express.
     const isNode = nodeNameOf(user) !== undefined;
@@ -76,11 +78,12 @@ async function decided({ api, request }: ResourceCall, user: UserInfo, spec: Jso
   // The decision and its reason each go through all groups of the subject.
   await pauseAfterParsing(api.platform, request.body);
   const { allowed, denied = false, error, reason = denied ? "" : reasonFor(user, attributes) } = decision;
+  const problems = [...(error === undefined ? [] : [error]), ...ignoredSelectors(spec)];
   return {
     allowed,
     ...(denied && { denied }),
     ...(reason !== "" && { reason }),
-    ...(error !== undefined && { evaluationError: error }),
+    ...(problems.length > 0 && { evaluationError: problems.join("; ") }),
   };
 }
 

@@ -10,7 +10,10 @@ import {
   labelValue,
   listAt,
   objectAt,
+  parseFieldRequirements,
+  parseLabelSelector,
   required,
+  SelectorError,
   textAt,
 } from "@triarch/apimachinery";
 
@@ -27,6 +30,33 @@ export function selectorErrors(spec: JsonObject): readonly FieldError[] {
       ...requirements.flatMap((requirement, i) => validate(`${path}.requirements[${i}]`, requirement)),
     ];
   });
+}
+
+/** Names the selectors that authorization leaves out, wholly or in part. That only makes the request broader. */
+export function ignoredSelectors(spec: JsonObject): readonly string[] {
+  const attributes = objectAt(spec, "resourceAttributes") ?? {};
+  return (["fieldSelector", "labelSelector"] as const).flatMap((field) => {
+    const selector = objectAt(attributes, field) ?? {};
+    const requirements = listAt(selector, "requirements").filter(isObject);
+    const usable = requirements.filter((requirement) => {
+      const operator = textAt(requirement, "operator");
+      if (field === "labelSelector") return ["In", "NotIn", "Exists", "DoesNotExist"].includes(operator);
+      return ["In", "NotIn"].includes(operator) && listAt(requirement, "values").length === 1;
+    });
+    const parse = field === "fieldSelector" ? parseFieldRequirements : parseLabelSelector;
+    if (usable.length === requirements.length && parses(() => parse(textAt(selector, "rawSelector")))) return [];
+    return [`spec.resourceAttributes.${field} ${usable.length > 0 ? "partially " : ""}ignored due to parse error`];
+  });
+}
+
+function parses(parse: () => unknown): boolean {
+  try {
+    parse();
+    return true;
+  } catch (error) {
+    if (error instanceof SelectorError) return false;
+    throw error;
+  }
 }
 
 function formErrors(path: string, raw: string, count: number): readonly FieldError[] {

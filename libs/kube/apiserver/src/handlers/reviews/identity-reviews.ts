@@ -23,7 +23,7 @@ export async function handleTokenReview(call: ResourceCall): Promise<ApiResponse
 
 export async function handleSelfSubjectReview(call: ResourceCall): Promise<ApiResponse> {
   return handleReview(call, (review) => {
-    childOf(review, "metadata")["creationTimestamp"] = timeText(call.api.registry.clock.nowMs());
+    review["metadata"] = { creationTimestamp: timeText(call.api.registry.clock.nowMs()) };
     return { userInfo: userDocument(call.request.user) };
   });
 }

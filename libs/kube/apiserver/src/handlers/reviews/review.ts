@@ -1,5 +1,5 @@
 // The common handling of reviews. A client creates a review and gets the result in its status; nothing is stored.
-import { applyDefaults, apiVersionOf, trackCreate } from "@triarch/api";
+import { apiVersionOf, applyDefaults, prune, trackCreate } from "@triarch/api";
 import {
   childOf,
   collectErrors,
@@ -20,16 +20,23 @@ import { fieldManagerOf, readWriteOptions } from "../../codec/write-options.ts";
 import { checkNamespace } from "../../registry/create.ts";
 import { checkObjectSize } from "../../registry/large-objects.ts";
 import { kindOf, type ResourceCall, viewOptions } from "../api.ts";
+import { dropRepeatedOwners } from "../../registry/owner-references.ts";
 
 /** @returns the review's status; may also change the review itself. @throws StatusError 400 | 422 */
 export type EvaluateReview = (review: MutableObject, call: ResourceCall) => Promise<JsonObject> | JsonObject;
+
+/** Every create ignores these fields of the metadata. */
+const systemFields = ["creationTimestamp", "deletionGracePeriodSeconds", "deletionTimestamp", "selfLink", "uid"];
 
 export async function handleReview(call: ResourceCall, evaluate: EvaluateReview): Promise<ApiResponse> {
   const { api, request, info, resource } = call;
   const form = negotiateWithoutTable(request.headers.accept);
   const { fieldValidation } = readWriteOptions(request.query, "CreateOptions");
   const review = await decodeBody(call.api.platform, request, kindOf(resource), fieldValidation);
-  checkNamespace(childOf(review, "metadata"), info.namespace);
+  const meta = childOf(review, "metadata");
+  checkNamespace(meta, info.namespace);
+  for (const field of systemFields) delete meta[field];
+  dropRepeatedOwners(meta, request.warnings);
   applyDefaults(apiVersionOf(resource), resource.kind, review);
   const pause = checkObjectSize(call.api.platform, review);
   await pause();
@@ -56,6 +63,6 @@ export function rejectInvalid(validate: () => readonly FieldError[]): void {
 /** A review's metadata must be empty. @param except the metadata fields that are allowed anyway */
 export function metadataErrors(review: JsonObject, except: readonly string[], detail: string): readonly FieldError[] {
   const metadata = objectAt(review, "metadata") ?? {};
-  const others = Object.entries(metadata).filter(([key]) => key !== "managedFields" && !except.includes(key));
-  return others.length === 0 ? [] : [invalid("metadata", Object.fromEntries(others), detail)];
+  if (Object.keys(metadata).every((key) => key === "managedFields" || except.includes(key))) return [];
+  return [invalid("metadata", prune("io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta", metadata), detail)];
 }
