@@ -48,6 +48,9 @@ export async function read(send: Send, path: string, accept = "application/json"
   throw new Error(`GET ${path} failed with ${response.status}; check the server's log: ${shown(response.body)}`);
 }
 
+/** When a handler of kube-apiserver panics, the server resets the stream. */
+const panicked: ApiResponse = { status: 0, body: { message: "the server reset the stream" }, warnings: [] };
+
 export function connect({ url, token, caCertificate }: Connection): { send: Send; close: () => Promise<void> } {
   const pool = new Pool(url, { connect: { ca: caCertificate }, connections: 2, maxHeaderSize: 1 << 20 });
   const send: Send = async ({ method, path, body, accept = "application/json" }) => {
@@ -60,15 +63,19 @@ export function connect({ url, token, caCertificate }: Connection): { send: Send
       "content-type": isBytes ? "application/vnd.kubernetes.protobuf" : jsonType,
     };
     const content = body === undefined ? null : isBytes ? body : exactJson(body);
-    const response = await pool.request({ method, path, headers, body: content });
-    const warnings = [response.headers["warning"] ?? []].flat().map(warningText);
+    const response = await pool.request({ method, path, headers, body: content }).catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code === "ERR_HTTP2_STREAM_ERROR") return undefined;
+      throw new Error(`${method} ${url}${path} got no response; the server may lack CPU or memory`, { cause: error });
+    });
+    if (response === undefined) return panicked;
+    const warnings = warningsOf([response.headers["warning"] ?? []].flat().join(", "));
     return { status: response.statusCode, body: parsedBody(await response.body.text()), warnings };
   };
   return { send, close: () => pool.destroy() };
 }
 
-function warningText(header: string): string {
-  return header.replace(/^299 - "(.*)"$/s, "$1").replace(/\\(.)/g, "$1");
+function warningsOf(header: string): readonly string[] {
+  return [...header.matchAll(/299 - "((?:[^"\\]|\\.)*)"/g)].map(([, text = ""]) => text.replace(/\\(.)/g, "$1"));
 }
 
 function parsedBody(text: string): JsonValue {

@@ -1,4 +1,5 @@
 // A difference between the servers, and the grouping of differences by cause.
+import type { JsonObject } from "@triarch/apimachinery";
 
 export const areas = ["resources", "fields", "defaults", "validation", "roles", "flow schemas", "columns"] as const;
 export type Area = (typeof areas)[number];
@@ -11,6 +12,8 @@ export interface Difference {
   readonly detail: string;
   /** The detail without what varies between objects. Differences with the same cause are one piece of work. */
   readonly cause: string;
+  /** The generated object that shows it. */
+  readonly sent?: JsonObject;
 }
 
 export interface Group {

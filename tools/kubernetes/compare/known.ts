@@ -2,12 +2,15 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Area, Difference } from "./difference.ts";
+import { valueAt } from "./documents.ts";
 
 export interface KnownDifference {
   readonly reason: string;
   readonly area: Area;
   /** Absent if any kind can show it. */
   readonly kinds?: readonly string[];
+  /** A field path. If present, the entry covers only generated objects that have this field. */
+  readonly withField?: string;
   /** Regular expressions, one of which must match the whole detail. */
   readonly details: readonly string[];
 }
@@ -18,9 +21,10 @@ export function readKnownDifferences(): readonly KnownDifference[] {
 
 export function explanationOf(known: readonly KnownDifference[], difference: Difference): KnownDifference | undefined {
   return known.find(
-    ({ area, kinds, details }) =>
+    ({ area, kinds, withField, details }) =>
       area === difference.area &&
       (kinds?.includes(difference.kind) ?? true) &&
+      (withField === undefined || valueAt(difference.sent, withField.split(".")) !== undefined) &&
       details.some((pattern) => new RegExp(`^(?:${pattern})$`, "s").test(difference.detail)),
   );
 }

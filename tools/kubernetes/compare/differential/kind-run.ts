@@ -113,12 +113,7 @@ function isClean({ responses: { kubernetes, triarch } }: Exchange): boolean {
 }
 
 /** Repeats a write that differs, because a server's caches and controllers lag behind its store. */
-export async function observe(
-  sent: Case,
-  kind: string,
-  send: () => Promise<Exchange>,
-  stored?: Stored,
-): Promise<Outcome> {
+async function observe(sent: Case, kind: string, send: () => Promise<Exchange>, stored?: Stored): Promise<Outcome> {
   const attempt = async (): Promise<Pick<Outcome, "exchange" | "differences">> => {
     const exchange = await send();
     return { exchange, differences: compareResponses(kind, exchange.sent, exchange.responses) };

@@ -4,8 +4,9 @@ import { exactJson, type JsonObject, type JsonValue, parseExactJson } from "@tri
 import { valueDifferences, withPlaceholders } from "../../../../test/recorded/compare.ts";
 import { type ApiResponse, type Both, isSuccess } from "../client.ts";
 import type { Difference } from "../difference.ts";
-import { listAt, shown, stringAt, valueAt } from "../documents.ts";
+import { type Edit, edited, isObject, listAt, type Path, shown, stringAt, valueAt } from "../documents.ts";
 import { fieldOf, wordingOf } from "./causes.ts";
+import { permissionsOf } from "../surface/bootstrap.ts";
 
 type Finding = Omit<Difference, "kind">;
 
@@ -18,8 +19,22 @@ interface Cause {
 export function compareResponses(kind: string, sent: JsonObject, responses: Both<ApiResponse>): readonly Difference[] {
   const [theirs, ours] = [comparable(responses.kubernetes, sent), comparable(responses.triarch, sent)];
   const warnings = warningFindings(theirs.warnings, ours.warnings);
+  // triarch adapts an object that was exported from a cluster, so that the rest of its response is about another object.
+  const adapted = warnings.filter(({ detail }) => detail.startsWith("warning only in triarch: exported "));
+  if (adapted.length > 0) return adapted.map((finding) => ({ kind, sent, ...finding }));
   const findings = isSuccess(theirs) && theirs.status === ours.status ? objectFindings : failureFindings;
-  return [...warnings, ...findings(theirs, ours)].map((finding) => ({ kind, ...finding }));
+  // A field that triarch does not know is one piece of work, and its absence from the response is no second one.
+  const unknown = ours.warnings.flatMap((text) => /^unknown field ".*?(\w+)"$/.exec(text)?.[1] ?? []);
+  const isConsequence = ({ area, detail }: Finding): boolean =>
+    area === "defaults" &&
+    warnings.length > 0 &&
+    detail.endsWith("absent") &&
+    unknown.some((name) => detail.includes(name));
+  return [...warnings, ...findings(theirs, ours, kind).filter((finding) => !isConsequence(finding))].map((finding) => ({
+    kind,
+    sent,
+    ...finding,
+  }));
 }
 
 /** Replaces what each server chooses for itself: times, uids, allocations and generated names. */
@@ -29,8 +44,19 @@ function comparable({ status, body, warnings }: ApiResponse, sent: JsonObject): 
     .slice(1, -1)
     .replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
   const generated = new RegExp(`(?<=")${start}[b-df-hj-np-tv-xz24-9]{5}(?=\\\\?")`, "g");
-  const named = prefix === "" ? body : (parseExactJson(exactJson(body).replace(generated, "<name>")) as JsonValue);
-  return { status, body: withPlaceholders(named), warnings };
+  const text = exactJson(body).replace(/kube-api-access-[a-z0-9]{5}/g, "kube-api-access-<random>");
+  const named = parseExactJson(prefix === "" ? text : text.replace(generated, "<name>")) as JsonValue;
+  return { status, body: withPlaceholders(withSortedRules(named)), warnings };
+}
+
+/** The rules of a SelfSubjectRulesReview have no defined order and may repeat, so their permissions are compared. */
+function withSortedRules(body: JsonValue): JsonValue {
+  if (!isObject(body) || body["kind"] !== "SelfSubjectRulesReview") return body;
+  const permissions = (path: Path): Edit => ({
+    path,
+    value: [...new Set(listAt(body, ...path).flatMap(permissionsOf))].sort().join(", "),
+  });
+  return edited(body, [permissions(["status", "resourceRules"]), permissions(["status", "nonResourceRules"])]);
 }
 
 function warningFindings(theirs: readonly string[], ours: readonly string[]): readonly Finding[] {
@@ -47,38 +73,49 @@ function warningFindings(theirs: readonly string[], ours: readonly string[]): re
   ];
 }
 
-function objectFindings(theirs: ApiResponse, ours: ApiResponse): readonly Finding[] {
+function objectFindings(theirs: ApiResponse, ours: ApiResponse, kind: string): readonly Finding[] {
   return [...valueDifferences(theirs.body, ours.body)].map(({ path, wanted, found }) => {
     const change = wanted === undefined ? "only in triarch" : found === undefined ? "only in Kubernetes" : "differs";
-    const managed = /^\.metadata\.managedFields.*?(\.f:\w+)?$/.exec(path);
+    const managed = /^\.metadata\.managedFields(?:\[\d+\]\.fieldsV1(\.f:\w+))?/.exec(path);
     return {
       area: "defaults",
       detail: `${path.slice(1)}: ${shown(wanted)} -> ${shown(found)}`,
-      cause: `${managed === null ? fieldOf(path) : `managedFields${managed[1] ?? ""}`} ${change}`,
+      cause: `${managed === null ? fieldOf(path) : `${kind} managedFields${managed[1] ?? ""}`} ${change}`,
     };
   });
 }
 
-function failureFindings(theirs: ApiResponse, ours: ApiResponse): readonly Finding[] {
+function failureFindings(theirs: ApiResponse, ours: ApiResponse, kind: string): readonly Finding[] {
   const [wanted, found] = [causesOf(theirs), causesOf(ours)];
+  if (/and more: fix these \d+ errors to see the others]$/.test(messageOf(ours)) && wanted.length > found.length) {
+    const detail = `triarch returns ${found.length} of ${wanted.length} causes`;
+    const own = causeFindings(wanted, found, kind).filter(({ cause }) => !/^[a-z ]+ in Kubernetes/.test(cause));
+    return [{ area: "validation", detail, cause: "triarch returns fewer causes" }, ...own];
+  }
   const hasCauses = (response: ApiResponse): boolean => response.status === 422 && causesOf(response).length > 0;
   if ([theirs, ours].some(hasCauses) && [theirs, ours].every((one) => hasCauses(one) || isSuccess(one))) {
     const statuses = `${theirs.status} -> ${ours.status}`;
-    return causeFindings(wanted, found).map(({ detail, ...rest }) => ({ ...rest, detail: `${statuses}, ${detail}` }));
+    return causeFindings(wanted, found, kind).map(({ detail, ...rest }) => ({
+      ...rest,
+      detail: `${statuses}, ${detail}`,
+    }));
   }
   const [left, right] = [summaryOf(theirs), summaryOf(ours)];
-  if (left === right) return causeFindings(wanted, found);
+  if (left === right) return causeFindings(wanted, found, kind);
   const cause = [theirs, ours].map((one) => `${one.status} ${hasCauses(one) ? "" : wordingOf(messageOf(one))}`);
   return [{ area: "validation", detail: `${left} -> ${right}`, cause: cause.join(" -> ") }];
 }
 
 /** The order of causes is not compared, because Kubernetes validates maps in random order. */
-function causeFindings(theirs: readonly Cause[], ours: readonly Cause[]): readonly Finding[] {
+function causeFindings(theirs: readonly Cause[], ours: readonly Cause[], kind: string): readonly Finding[] {
   const text = ({ field, reason, message }: Cause): string => `${field} (${reason}) ${message}`;
   const finding = (start: string, cause: Cause, end = ""): Finding => ({
     area: "validation",
     detail: `${start}: ${text(cause)}${end}`,
-    cause: `${start}: ${fieldOf(cause.field)} ${wordingOf(cause.message)}`,
+    // A kind that validates its metadata or its spec once more repeats all their errors.
+    cause: start.startsWith("more often")
+      ? `${start}: ${kind} ${cause.field.split(/[.[]/)[0] ?? ""}`
+      : `${start}: ${fieldOf(cause.field)} ${wordingOf(cause.message)}`,
   });
   const extra = without(ours, theirs, text);
   const missing = without(theirs, ours, text).map((cause) => {

@@ -9,9 +9,10 @@ import { collectExamples } from "../generate/examples.ts";
 import { readBases, readSeeds } from "../generate/seeds.ts";
 import type { Shape, Shapes } from "../generate/shapes.ts";
 import { type Resource, resourceId } from "../surface/discovery.ts";
-import { isActing, observe, type Outcome, runKind } from "./kind-run.ts";
+import { isActing, type Outcome, runKind } from "./kind-run.ts";
 import { type Case, caseText, reduce } from "./reduce.ts";
-import { dryCreate, prepareNamespace, type Target, withStored } from "./writes.ts";
+import { compareResponses } from "./responses.ts";
+import { dryCreate, type Exchange, prepareNamespace, type Target, withStored } from "./writes.ts";
 
 export interface DifferentialOptions {
   readonly servers: Both<Send>;
@@ -43,8 +44,8 @@ export interface Statistics {
 }
 
 const reductionAttemptsMax = 40;
-/** Further causes of a kind are shown with the whole object. */
-const reductionsPerKindMax = 8;
+/** A resource may spend this on reductions, or as many requests as it has objects. Further cases are shown whole. */
+const reductionRequestsMin = 100;
 
 export async function runDifferential(options: DifferentialOptions): Promise<Statistics> {
   const { servers, resources, shapes, only } = options;
@@ -124,15 +125,19 @@ async function recordAll(
   outcomes: readonly Outcome[],
   record: DifferentialOptions["record"],
 ): Promise<number> {
-  let [differing, reductions] = [0, 0];
+  let [differing, requestsLeft] = [0, Math.max(reductionRequestsMin, outcomes.length)];
   for (const outcome of outcomes) {
     const groups = outcome.differences.flatMap((difference) => record(difference) ?? []);
     if (groups.length > 0) differing++;
     for (const group of groups) {
       if (group.reproduction !== undefined) continue;
-      const stillDiffers = async (candidate: Case): Promise<boolean> =>
-        (await replay(target, outcome.case, candidate)).some(({ cause }) => cause === group.first.cause);
-      const attemptsMax = reductions++ < reductionsPerKindMax ? reductionAttemptsMax : 0;
+      // An attempt with an update takes about five requests.
+      const cost = outcome.case.updates.length === 0 ? 1 : 5;
+      const attemptsMax = Math.min(reductionAttemptsMax, Math.floor(requestsLeft / cost));
+      const stillDiffers = async (candidate: Case): Promise<boolean> => {
+        requestsLeft -= cost;
+        return (await replay(target, outcome.case, candidate)).some(({ cause }) => cause === group.first.cause);
+      };
       const sent = { ...outcome.case, encoding: outcome.exchange.encoding };
       group.reproduction = caseText(await reduce(sent, stillDiffers, attemptsMax));
     }
@@ -143,13 +148,13 @@ async function recordAll(
 async function replay(target: Target, original: Case, candidate: Case): Promise<readonly Difference[]> {
   const { object, updates, encoding } = candidate;
   const { kind } = target.resource;
+  const compare = ({ sent, responses }: Exchange): readonly Difference[] => compareResponses(kind, sent, responses);
   const last = updates.at(-1);
-  if (last === undefined)
-    return (await observe(candidate, kind, () => dryCreate(target, object, encoding))).differences;
+  if (last === undefined) return compare(await dryCreate(target, object, encoding));
   if (isActing(target) && object !== original.object) return [];
   return withStored(target, object, async (_, stored) => {
     if (stored === undefined) return [];
     for (const update of updates.slice(0, -1)) await stored.commit(update);
-    return (await observe(candidate, kind, () => stored.update(last, encoding), stored)).differences;
+    return compare(await stored.update(last, encoding));
   });
 }

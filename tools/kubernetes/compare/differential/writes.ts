@@ -1,11 +1,12 @@
 // Sends one write to both servers: a create, or an update of an object that both have stored.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JsonObject } from "@triarch/apimachinery";
+import { exactJson, type JsonObject, parseExactJson } from "@triarch/apimachinery";
 import { type ApiResponse, type Both, isSuccess, onBoth, type Send } from "../client.ts";
-import { edited, isObject, shown, stringAt } from "../documents.ts";
+import { type Edit, edited, isObject, shown, stringAt } from "../documents.ts";
 import type { Update } from "../generate/seeds.ts";
 import { type Resource, versionPath } from "../surface/discovery.ts";
 import { type Encoding, protobufBody } from "./encoding.ts";
+import { valueDifferences, withPlaceholders } from "../../../../test/recorded/compare.ts";
 
 /** A resource on both servers. */
 export interface Target {
@@ -14,7 +15,7 @@ export interface Target {
 }
 
 export interface Exchange {
-  /** The object that Kubernetes got. */
+  /** The object that triarch got. */
   readonly sent: JsonObject;
   /** JSON if the write was meant as protobuf, but our encoder cannot express it. */
   readonly encoding: Encoding;
@@ -30,24 +31,32 @@ export interface Stored {
   update(update: Update, encoding: Encoding): Promise<Exchange>;
   /** Stores an update as JSON. */
   commit(update: Update): Promise<void>;
-  /** Reads the object again. The first call waits for the servers' own controllers to write its status. */
+  /** Reads the object again, once the servers' own controllers have written the same status. */
   refresh(): Promise<void>;
 }
 
 const dryRun = "?dryRun=All";
-const settleMs = 300;
+const settleMs = 150;
+const settleReadsMax = 10;
 
 /** Each resource has its own namespace, so that a stored quota or limit range affects no other kind. */
 function collectionPath({ apiVersion, name, namespaced }: Resource): string {
   return `${versionPath(apiVersion)}${namespaced ? `/namespaces/${name}` : ""}/${name}`;
 }
 
+/** Creates the namespace with what its objects refer to: the default service account, and a pod for Bindings. */
 export async function prepareNamespace({ servers, resource }: Target): Promise<void> {
   if (!resource.namespaced) return;
-  const accounts = `/api/v1/namespaces/${resource.name}/serviceaccounts`;
-  for (const [path, name] of [["/api/v1/namespaces", resource.name] as const, [accounts, "default"] as const]) {
+  const namespace = `/api/v1/namespaces/${resource.name}`;
+  const pod = { metadata: { name: "unscheduled" }, spec: { containers: [{ name: "c", image: "i" }] } };
+  const objects: Readonly<Record<string, JsonObject>> = {
+    "/api/v1/namespaces": { metadata: { name: resource.name } },
+    [`${namespace}/serviceaccounts`]: { metadata: { name: "default" } },
+    ...(resource.kind === "Binding" ? { [`${namespace}/pods`]: pod } : {}),
+  };
+  for (const [path, body] of Object.entries(objects)) {
     await onBoth(async (side) => {
-      const response = await servers[side]({ method: "POST", path, body: { metadata: { name } } });
+      const response = await servers[side]({ method: "POST", path, body });
       if (isSuccess(response) || response.status === 409) return;
       throw new Error(`${side} rejected POST ${path}, which the comparison needs: ${shown(response.body)}`);
     });
@@ -97,20 +106,35 @@ function storedObject(target: Target, path: string, created: Both<ApiResponse>):
     exchange(
       target,
       { method: "PUT", path: `${path}${subresource === "" ? "" : `/${subresource}`}${query}`, encoding },
-      { kubernetes: edited(copies.kubernetes, edits), triarch: edited(copies.triarch, edits) },
+      { kubernetes: edited(copies.kubernetes, edits), triarch: edited(copies.triarch, translated(edits, copies)) },
     );
-  let isSettled = false;
+
   keep(created);
   return {
     current: () => copies.kubernetes,
     update: (update, encoding) => put(update, encoding, dryRun),
     commit: async (update) => keep((await put(update, "json", "")).responses),
     refresh: async () => {
-      if (!isSettled) await sleep(settleMs);
-      isSettled = true;
-      keep(await onBoth((side) => target.servers[side]({ method: "GET", path })));
+      for (let reads = 0; reads < settleReadsMax; reads++) {
+        await sleep(settleMs);
+        keep(await onBoth((side) => target.servers[side]({ method: "GET", path })));
+        if (valueDifferences(withPlaceholders(copies.kubernetes), withPlaceholders(copies.triarch)).next().done) return;
+      }
     },
   };
+}
+
+/** Edits are made from Kubernetes' copy. Where they repeat its uid, addresses or random names, triarch gets its own. */
+function translated(edits: readonly Edit[], { kubernetes, triarch }: Both<JsonObject>): readonly Edit[] {
+  let text = exactJson(edits);
+  for (const { path, wanted, found } of valueDifferences(kubernetes, triarch)) {
+    const isOwn = /uid$|\.name$|clusterIP|odePort$/.test(path) && wanted !== undefined && found !== undefined;
+    const [left, right] = [wanted ?? null, found ?? null].map((value) =>
+      withPlaceholders(value, path.split(".").at(-1)),
+    );
+    if (isOwn && left === right) text = text.replaceAll(exactJson(wanted), exactJson(found));
+  }
+  return parseExactJson(text) as readonly Edit[];
 }
 
 async function exchange(
@@ -124,7 +148,7 @@ async function exchange(
   const [kubernetes, triarch] = encoded;
   const bodies = kubernetes instanceof Uint8Array && triarch instanceof Uint8Array ? { kubernetes, triarch } : objects;
   const responses = await onBoth((side) => servers[side]({ method, path, body: bodies[side] }));
-  return { sent: objects.kubernetes, encoding: bodies === objects ? "json" : "protobuf", inexpressible, responses };
+  return { sent: objects.triarch, encoding: bodies === objects ? "json" : "protobuf", inexpressible, responses };
 }
 
 /** No controller runs, so this removes the finalizers too. */

@@ -1,6 +1,6 @@
 // Chooses the edits that turn a valid object into the next one to send. It prefers the fields that it has changed least.
 import type { JsonObject } from "@triarch/apimachinery";
-import { type Edit, edited, isList } from "../documents.ts";
+import { type Edit, edited, isList, type Path, valueAt } from "../documents.ts";
 import { misfits } from "./scalars.ts";
 import { filledSites, itemSlot, type Site, sitesIn, type Slot } from "./shapes.ts";
 import { chance, extremeValue, keyFor, pick, plausibleValue, type Source } from "./values.ts";
@@ -11,7 +11,7 @@ export type Mutator = (object: JsonObject, subresource: string) => readonly Edit
 /** The number of sites that compete for one edit. */
 const candidates = 4;
 /** The server writes these, and the path of the request repeats the others. */
-const fixedPaths = /^(apiVersion|kind|metadata\.(managedFields|namespace|resourceVersion|uid)(\..*)?)$/;
+const fixedPaths = /^(apiVersion|kind|metadata\.(namespace|resourceVersion|uid)(\..*)?)$/;
 
 export function createMutator(source: Source, root: Slot): Mutator {
   const { rng, shapes } = source;
@@ -37,9 +37,15 @@ export function createMutator(source: Source, root: Slot): Mutator {
     const edits: Edit[] = [];
     for (let left = pick(rng, [1, 1, 2, 2, 3, 5]); left > 0; left--) {
       const site = chooseSite(edited(object, edits), subresource);
-      edits.push(isGentle || chance(rng, 30) ? gentleEdit(source, site) : harshEdit(source, site));
+      // A server reports only the first value of a wrong type, and the two order an object's fields differently.
+      if (!isGentle && left === 1 && chance(rng, 4)) edits.push({ path: site.path, value: pick(rng, misfits) });
+      else edits.push(isGentle || chance(rng, 30) ? gentleEdit(source, site) : harshEdit(source, site));
     }
-    return edits;
+    // An example of a whole `metadata` may bring these along.
+    const brought = ["managedFields", "resourceVersion"].map((field) => ["metadata", field]);
+    const result = edited(object, edits);
+    const isBrought = (path: Path): boolean => ![undefined, valueAt(object, path)].includes(valueAt(result, path));
+    return [...edits, ...brought.filter(isBrought).map((path) => ({ path }))];
   };
 }
 
@@ -63,7 +69,7 @@ function harshEdit(source: Source, { slot, path, value }: Site): Edit {
   const { rng } = source;
   if (value !== undefined && chance(rng, 20)) return { path };
   if (isList(value) && value.length > 0 && chance(rng, 30)) return { path, value: [...value, pick(rng, value)] };
-  if (chance(rng, 3)) return { path, value: pick(rng, misfits) };
+
   if (slot.shape.kind === "object" && chance(rng, 3)) return { path: [...path, "noSuchField"], value: 1 };
   return { path, value: extremeValue(source, slot) };
 }

@@ -1,10 +1,11 @@
 // The objects that generation starts from: the rows of the validation tables, the recorded creates, and `bases.json`.
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { checkStructure, typeNameOfKind } from "@triarch/api";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { readTables, type Row } from "../../../../libs/kube/api/test/rules.ts";
 import { readConversations } from "../../../../test/recorded/conversations.ts";
-import { type Edit, edited, isObject } from "../documents.ts";
+import { type Edit, edited, isObject, stringAt } from "../documents.ts";
 
 export interface Seed {
   /** It has `apiVersion` and `kind`, and no namespace. */
@@ -29,15 +30,21 @@ export function readSeeds(): readonly Seed[] {
   const recorded = readConversations()
     .filter(({ request, response }) => request.method === "POST" && response.status === 201)
     .map(({ request }) => request.body)
-    .filter(isObject);
+    .filter(isObject)
+    .filter(isWellFormed);
   const valid = [...readBases(), ...recorded].map((object) => ({ object, isValid: true }));
-  const noNamespace = [{ path: ["metadata", "namespace"] }];
-  return [...valid, ...rows].map((seed) => ({ ...seed, object: edited(seed.object, noNamespace) }));
+  const unplaced = ["namespace", "resourceVersion"].map((field) => ({ path: ["metadata", field] }));
+  return [...valid, ...rows].map((seed) => ({ ...seed, object: edited(seed.object, unplaced) }));
 }
 
 /** Valid objects of the kinds that have no table, and objects that are safe to store for the kinds that act. */
 export function readBases(): readonly JsonObject[] {
   return JSON.parse(readFileSync(join(import.meta.dirname, "bases.json"), "utf8")) as JsonObject[];
+}
+
+function isWellFormed(object: JsonObject): boolean {
+  const typeName = typeNameOfKind(stringAt(object, "apiVersion"), stringAt(object, "kind"));
+  return typeName !== undefined && checkStructure(typeName, object).length === 0;
 }
 
 function seedOfRow(base: JsonObject, { verb, before, after, wanted }: Row): Seed {

@@ -55,7 +55,9 @@ export function shapesOf(definitions: Definitions): Shapes {
   const fields = new Map<string, readonly Slot[]>();
   const roots = new Map<string, string>();
   for (const [typeName, definition] of definitions) {
-    const slots = childrenOf(definition["properties"]).map(([name, schema]) => ({
+    // Only servers write managed fields.
+    const properties = childrenOf(definition["properties"]).filter(([name]) => name !== "managedFields");
+    const slots = properties.map(([name, schema]) => ({
       id: `${typeName}.${name}`,
       name: String(name),
       shape: shapeOf(definitions, schema),

@@ -60,7 +60,7 @@ function leavesOf(value: JsonValue | undefined, path: string): readonly string[]
 }
 
 /** Expands a rule, so that the same permissions are equal however the rules divide them. */
-function permissionsOf(rule: JsonValue): readonly string[] {
+export function permissionsOf(rule: JsonValue): readonly string[] {
   const strings = (key: string): readonly string[] => listAt(rule, key).map((value) => stringAt(value));
   const names = strings("resourceNames").map((name) => `[${name}]`);
   const resources = strings("apiGroups")
