@@ -5,7 +5,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"log"
 	"os"
 	"reflect"
@@ -123,12 +122,14 @@ func protoNumber(declared reflect.StructField) int {
 	return number
 }
 
-// Turns Pod of k8s.io/api/core/v1 into io.k8s.api.core.v1.Pod.
+// A type states its own name, such as io.k8s.api.core.v1.Pod, and keeps it when it moves to another module.
 func definitionName(goType reflect.Type) string {
-	folders := strings.Split(goType.PkgPath(), "/")
-	host := strings.Split(folders[0], ".")
-	slices.Reverse(host)
-	return fmt.Sprintf("%s.%s", strings.Join(append(host, folders[1:]...), "."), goType.Name())
+	named, hasName := reflect.New(goType).Interface().(interface{ OpenAPIModelName() string })
+	// A type that OpenAPI does not define may inherit the method from an embedded struct.
+	if hasName && strings.HasSuffix(named.OpenAPIModelName(), "."+goType.Name()) {
+		return named.OpenAPIModelName()
+	}
+	return goType.PkgPath() + "." + goType.Name()
 }
 
 // The definitions that are compiled into the release. Unlike the server's OpenAPI v2 document, they have the defaults
