@@ -62,9 +62,9 @@ t.test("invalid schedules", (t) => {
     ["x * * * *", 'failed to parse int from x: strconv.Atoi: parsing "x": invalid syntax'],
     ["* * * jan *x", 'failed to parse int from *x: strconv.Atoi: parsing "*x": invalid syntax'],
     ["@Daily", "unrecognized descriptor: @Daily"],
-    ["@every 5", "failed to parse duration @every 5: time: invalid duration"],
-    ["@every s", "failed to parse duration @every s: time: invalid duration"],
-    ["@every 1h x", "failed to parse duration @every 1h x: time: invalid duration"],
+    ["@every 5", 'failed to parse duration @every 5: time: missing unit in duration "5"'],
+    ["@every s", 'failed to parse duration @every s: time: invalid duration "s"'],
+    ["@every 1h x", 'failed to parse duration @every 1h x: time: unknown unit "h x" in duration "1h x"'],
     ["TZ=Nowhere/X * * * * *", "provided bad location Nowhere/X: unknown time zone Nowhere/X"],
     ["TZ=UTC", "expected exactly 5 fields, found 0: []"],
   ] as const) {

@@ -134,3 +134,51 @@ t.test("the field of a policy's warning is a JSONPath", async (t) => {
     details: { causes: messages.map((message) => ({ message })) },
   });
 });
+
+t.test("a DaemonSet's rolling update has both bounds under any strategy", async (t) => {
+  const template = { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "i" }] } };
+  const updateStrategy = { type: "OnDelete", rollingUpdate: {} };
+  const spec = { selector: { matchLabels: { a: "b" } }, template, updateStrategy };
+  t.match(await post("/apis/apps/v1/namespaces/default/daemonsets", { metadata: { name: "d" }, spec }), {
+    spec: { updateStrategy: { rollingUpdate: { maxUnavailable: 0, maxSurge: 0 } } },
+  });
+});
+
+t.test("a priority level's hand takes whole draws from the hash", async (t) => {
+  const limited = { limitResponse: { type: "Queue", queuing: { queues: 16, handSize: 16 } } };
+  const body = { metadata: { name: "l" }, spec: { type: "Limited", limited } };
+  t.match(await post("/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations", body), {
+    message: /required entropy bits of deckSize 16 and handSize 16 should not be greater than 60$/,
+  });
+});
+
+t.test("an empty rule is not run on a default, and selectable fields need a supported schema", async (t) => {
+  const fieldsOf = async (a: JsonObject, more: JsonObject = {}): Promise<unknown> => {
+    const schema = { openAPIV3Schema: { type: "object", properties: { a: { type: "string", ...a } } } };
+    const versions = [{ name: "v1", served: true, storage: true, schema, ...more }];
+    const spec = { group: "example.com", scope: "Cluster", names: { plural: "ws", kind: "W" }, versions };
+    const body = { metadata: { name: "ws.example.com" }, spec };
+    const { details } = await post("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", body);
+    return (details as { causes: { field: string }[] }).causes.map(({ field }) => field);
+  };
+  const at = "spec.validation.openAPIV3Schema.properties[a]";
+  t.strictSame(await fieldsOf({ default: "x", "x-kubernetes-validations": [{}] }), [
+    `${at}.x-kubernetes-validations[0].rule`,
+  ]);
+  t.strictSame(await fieldsOf({ id: "x" }, { selectableFields: [{ jsonPath: ".a" }] }), [
+    `${at}.id`,
+    "spec.schema.openAPIV3Schema",
+  ]);
+});
+
+t.test("the paths of wildcard rules are not validated once a stored one counts as invalid", async (t) => {
+  const ingresses = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
+  const specOf = (name: string, port: JsonObject): JsonObject => {
+    const paths = [{ path: "/", pathType: "Prefix", backend: { service: { name, port } } }];
+    return { rules: [{ host: "*.example.com", http: { paths } }] };
+  };
+  for (const [name, kind] of Object.entries({ "1s": "Ingress", s: "Status" })) {
+    await post(ingresses, { metadata: { name }, spec: specOf(name, { number: 80 }) });
+    t.match(await patch(`${ingresses}/${name}`, { spec: specOf(name, {}) }), { kind });
+  }
+});

@@ -64,13 +64,24 @@ export function parseCronSchedule(text: string): CronSchedule {
   return { ...schedule, timeZone };
 }
 
+/** Returns Go's message for a string that is not a duration. */
+function durationProblem(text: string): string {
+  const unit = /^[+-]?(?:(?:\d+\.?\d*|\.\d+)(?:ns|[uµμ]s|ms|[smh])(?=[\d.]))*(?:\d+\.?\d*|\.\d+)([^\d.]*)/.exec(
+    text,
+  )?.[1];
+  const quoted = JSON.stringify(text);
+  if (unit === undefined || /^(?:ns|[uµμ]s|ms|[smh])$/.test(unit)) return `invalid duration ${quoted}`;
+  return `${unit === "" ? "missing unit" : `unknown unit ${JSON.stringify(unit)}`} in duration ${quoted}`;
+}
+
 function parseWord(text: string): CronSchedule {
   const fields = Object.hasOwn(words, text) ? words[text] : undefined;
   if (fields !== undefined) return parseFields(fields);
   const every = "@every ";
   if (!text.startsWith(every)) throw new CronError(`unrecognized descriptor: ${text}`);
   const seconds = durationSeconds(text.slice(every.length));
-  if (seconds === undefined) throw new CronError(`failed to parse duration ${text}: time: invalid duration`);
+  if (seconds === undefined)
+    throw new CronError(`failed to parse duration ${text}: time: ${durationProblem(text.slice(every.length))}`);
   return { kind: "every", seconds: Math.max(1, Math.floor(seconds)) };
 }
 

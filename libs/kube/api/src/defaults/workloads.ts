@@ -35,6 +35,8 @@ export const appsDefaults: Readonly<Record<string, Defaulter>> = {
     setDefaults(strategy, { type: "RollingUpdate" });
     if (strategy["type"] === "RollingUpdate")
       setMissing(ensureObject(strategy, "rollingUpdate"), { maxUnavailable: 1, maxSurge: 0 });
+    // Neither field can be absent in Kubernetes' internal form.
+    setMissing(objectIn(strategy, "rollingUpdate") ?? {}, { maxUnavailable: 0, maxSurge: 0 });
     defaultPodTemplate(spec);
   },
   StatefulSet: (object) => {

@@ -64,7 +64,7 @@ function validateService(object: JsonObject, old: JsonObject = {}): readonly Fie
     prefix !== textAt(objectAt(old, "metadata"), "generateName") &&
     !/[/%]/.test(prefix)
   ) {
-    errors.unshift(invalid("metadata.generateName", prefix, text));
+    errors.unshift(invalid("metadata.generateName", prefix, pathSegment(prefix)[0] ?? text));
   }
   if (group === "" && version !== "v1") {
     errors.push(required("spec.group", "only v1 may have an empty group and it better be legacy kube"));

@@ -199,8 +199,9 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
   initialStatus: {},
   statusMetaPasses: [],
   prepareStatusUpdate: keepAllMetadata,
-  validate: (object) => {
+  validate: (object, old = {}) => {
     const spec = sparse<PriorityLevelConfigurationSpec>(objectAt(object, "spec") ?? {});
+    const before = sparse<PriorityLevelConfigurationSpec>(objectAt(old, "spec") ?? {});
     const { type = "", limited, exempt } = spec;
     const errors: Errors = [];
     if (objectAt(objectAt(object, "metadata") ?? {}, "annotations")?.[zeroSharesKey] !== undefined) {
@@ -219,7 +220,7 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
     } else if (type === "Limited") {
       if (exempt !== undefined) errors.push(forbidden("spec.exempt", "must be nil if the type is Limited"));
       if (limited === undefined) errors.push(required("spec.limited", "must not be empty when type is Limited"));
-      else checkLimited(errors, "spec.limited", limited);
+      else checkLimited(errors, "spec.limited", limited, before.limited?.limitResponse?.queuing);
     }
     return [...errors, ...fixedErrors("PriorityLevelConfigurationSpec", fixedPriorityLevels, object)];
   },
@@ -230,7 +231,12 @@ function checkShares(errors: Errors, path: string, shares = 0): void {
   if (shares < 0) errors.push(invalid(`${path}.nominalConcurrencyShares`, shares, "must be a non-negative integer"));
 }
 
-function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPriorityLevelConfiguration>): void {
+function checkLimited(
+  errors: Errors,
+  path: string,
+  limited: Sparse<LimitedPriorityLevelConfiguration>,
+  stored: Sparse<QueuingConfiguration> | undefined,
+): void {
   const { limitResponse = {}, borrowingLimitPercent = 0 } = limited;
   checkShares(errors, path, limited.nominalConcurrencyShares);
   const { type = "", queuing } = limitResponse;
@@ -241,7 +247,12 @@ function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPrior
   } else if (type === "Queue" && queuing === undefined) {
     errors.push(required(`${field}.queuing`, "must not be empty if limited.limitResponse.type is Limited"));
   } else if (type === "Queue" && queuing !== undefined) {
-    checkQueuing(errors, `${field}.queuing`, queuing);
+    checkQueuing(
+      errors,
+      `${field}.queuing`,
+      queuing,
+      queuing.queues === stored?.queues && queuing.handSize === stored?.handSize,
+    );
   }
   checkRange(errors, `${path}.lendablePercent`, limited.lendablePercent, 0, 100);
   if (borrowingLimitPercent < 0) {
@@ -250,7 +261,8 @@ function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPrior
   }
 }
 
-function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfiguration>): void {
+/** @param isStored whether the stored level has the same hand, which earlier releases bounded less strictly */
+function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfiguration>, isStored: boolean): void {
   const { queueLengthLimit = 0, queues = 0, handSize = 0 } = queuing;
   if (queueLengthLimit <= 0) errors.push(invalid(`${path}.queueLengthLimit`, queueLengthLimit, "must be positive"));
   if (queues <= 0) errors.push(invalid(`${path}.queues`, queues, "must be positive"));
@@ -258,18 +270,10 @@ function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfi
   if (handSize <= 0) errors.push(invalid(`${path}.handSize`, handSize, "must be positive"));
   else if (handSize > queues) {
     errors.push(invalid(`${path}.handSize`, handSize, `should not be greater than queues (${queues})`));
-  } else if (handBits(queues, handSize) > handBitsMax) {
-    const bits = handBits(queues, handSize);
+  } else if (!isStored && Math.log2(queues) * handSize > handBitsMax) {
     const text = `required entropy bits of deckSize ${queues} and handSize ${handSize} should not be greater than ${handBitsMax}`;
-    errors.push(invalid(`${path}.handSize`, handSize, `${text}, is ${bits}`));
+    errors.push(invalid(`${path}.handSize`, handSize, text));
   }
-}
-
-/** Returns the bits of entropy needed to deal a hand without replacement. */
-function handBits(deckSize: number, handSize: number): number {
-  return Math.ceil(
-    Array.from({ length: handSize }, (_, i) => Math.log2(deckSize - i)).reduce((sum, bits) => sum + bits, 0),
-  );
 }
 
 function validateConditions(next: JsonObject): readonly FieldError[] {

@@ -52,7 +52,7 @@ export const ingresses: KindStrategy = defineStrategy({
   validateStatus: validateBalancer,
 });
 
-function validateIngress(object: JsonObject): readonly FieldError[] {
+function validateIngress(object: JsonObject, old: JsonObject = {}): readonly FieldError[] {
   const { rules = [], defaultBackend, tls = [], ingressClassName } = sparse<Ingress>(object).spec ?? {};
   const errors: Errors = [];
   if (rules.length === 0 && defaultBackend === undefined) {
@@ -60,13 +60,28 @@ function validateIngress(object: JsonObject): readonly FieldError[] {
     errors.push(invalid("spec", shown, "either `defaultBackend` or `rules` must be specified"));
   }
   if (defaultBackend !== undefined) checkBackend(errors, "spec.defaultBackend", defaultBackend);
-  rules.forEach((rule, i) => checkRule(errors, `spec.rules[${i}]`, rule));
+  const isLenient = sparse<Ingress>(old).spec?.rules?.some(isLegacyWildcardRule) === true;
+  rules.forEach((rule, i) => {
+    const { host = "" } = rule;
+    checkRule(errors, `spec.rules[${i}]`, isLenient && host.includes("*") ? { host } : rule);
+  });
   tls.forEach(({ hosts = [], secretName = "" }, i) => {
     hosts.forEach((host, j) => checkText(errors, `spec.tls[${i}].hosts[${j}]`, host, hostName));
     if (secretName !== "") checkText(errors, `spec.tls[${i}].secretName`, secretName, dns1123Subdomain);
   });
   if (ingressClassName !== undefined) checkText(errors, "spec.ingressClassName", ingressClassName, dns1123Subdomain);
   return errors;
+}
+
+/**
+ * Kubernetes once skipped the paths of wildcard rules, and still does if a stored one is invalid. For this test it
+ * requires a Service's name to start with a letter.
+ */
+function isLegacyWildcardRule({ host = "", http }: Sparse<IngressRule>): boolean {
+  if (!host.includes("*") || http === undefined) return false;
+  const errors: Errors = [];
+  checkRule(errors, "", { http });
+  return errors.length > 0 || (http.paths ?? []).some(({ backend }) => /^\d/.test(backend?.service?.name ?? ""));
 }
 
 function checkRule(errors: Errors, path: string, { host = "", http }: Sparse<IngressRule>): void {

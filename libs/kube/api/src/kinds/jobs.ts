@@ -151,14 +151,20 @@ function generateSelector(object: MutableObject): void {
   const template = childOf(childOf(spec, "template"), "metadata");
   const labels = { [uidLabel]: uid, [nameLabel]: name, "controller-uid": uid, "job-name": name };
   // Labels that the client set are not overwritten. Validation requires them to equal the generated ones.
-  const all = Object.entries({ ...labels, ...objectAt(template, "labels") });
-  // Sort the labels as Go encodes maps, because errors show them.
-  template["labels"] = Object.fromEntries(all.sort(([left], [right]) => (left < right ? -1 : 1)));
+
+  template["labels"] = sortedLabels({ ...labels, ...objectAt(template, "labels") });
   // A Job without labels inherits those of its template. In Kubernetes, these include the generated labels.
   const own = objectAt(meta, "labels") ?? {};
   if (Object.keys(own).length === 0 || inheritedJobLabels.has(own)) meta["labels"] = { ...childOf(template, "labels") };
-  const selected = childOf(childOf(spec, "selector"), "matchLabels");
-  if (!Object.hasOwn(selected, uidLabel)) selected[uidLabel] = uid;
+  const selector = childOf(spec, "selector");
+  const matchLabels = sortedLabels({ [uidLabel]: uid, ...objectAt(selector, "matchLabels") });
+  const { matchLabels: _, ...rest } = selector;
+  spec["selector"] = { matchLabels, ...rest };
+}
+
+/** Sorts labels as Go encodes maps, because errors show them. */
+function sortedLabels(labels: JsonObject): MutableObject {
+  return Object.fromEntries(Object.entries(labels).sort(([left], [right]) => (left < right ? -1 : 1))) as MutableObject;
 }
 
 /** Requires the generated labels on the template. An existing Job without the prefixed labels does not need them. */

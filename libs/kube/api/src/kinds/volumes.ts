@@ -36,6 +36,7 @@ import { structDiff } from "../validation/struct-diff.ts";
 import { claimWarnings, renamedNodeLabels, volumeWarnings } from "../validation/storage-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
+import { validateMountOptions } from "../validation/mount-options.ts";
 
 const resizeStates = [
   "ControllerResizeInProgress",
@@ -104,31 +105,6 @@ function validateVolume(object: JsonObject): readonly FieldError[] {
   const errors: Errors = [];
   checkPersistentVolumeSpec(errors, "spec", specOf(object), textAt(objectAt(object, "metadata"), "name"));
   return errors;
-}
-
-const mountOptionsAnnotation = "volume.beta.kubernetes.io/mount-options";
-const sourcesWithoutOptions = [
-  "hostPath",
-  "flocker",
-  "fc",
-  "flexVolume",
-  "portworxVolume",
-  "scaleIO",
-  "local",
-  "storageos",
-  "csi",
-];
-
-/** A volume that an earlier release stored with the annotation may keep it. */
-function validateMountOptions(volume: JsonObject, old: JsonObject = {}): readonly FieldError[] {
-  const isAnnotated = (object: JsonObject): boolean =>
-    Object.hasOwn(objectAt(objectAt(object, "metadata") ?? {}, "annotations") ?? {}, mountOptionsAnnotation);
-  if (!isAnnotated(volume) || isAnnotated(old)) return [];
-  const sources = persistentVolumeSources.filter((source) => Object.hasOwn(specOf(volume), source));
-  if (sources.some((source) => !sourcesWithoutOptions.includes(source))) return [];
-  return [
-    forbidden(`metadata.annotations.${mountOptionsAnnotation}`, "may not specify mount options for this volume type"),
-  ];
 }
 
 function sourceOf(spec: JsonObject): JsonObject {

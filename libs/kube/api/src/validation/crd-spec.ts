@@ -28,6 +28,7 @@ import { authorityProblem } from "./pem.ts";
 import { fieldOrEmptied } from "../structure/emptied.ts";
 import { type Sparse, sparse } from "./sparse.ts";
 import { checkWebhookClient } from "./webhook-client.ts";
+import { unsupportedProblem } from "./crd-structural.ts";
 
 const warningLengthMax = 256;
 
@@ -156,6 +157,9 @@ function checkParts(
     checkColumns(errors, `${paths.others}.additionalPrinterColumns`, additionalPrinterColumns);
   }
   if (!isChecked("selectableFields")) return;
+  const problem =
+    selectableFields.length > 0 && isChecked("schema") && openApi ? unsupportedProblem(openApi) : undefined;
+  if (problem !== undefined) errors.push(invalid(`${paths.others}.schema.openAPIV3Schema`, "", problem));
   checkSelectable(
     errors,
     `${paths.others}.selectableFields`,

@@ -92,7 +92,9 @@ function compileTree(node: SchemaNode, isResource: boolean, structure: SchemaNod
     inner(schemaAt(node, field), schemaAt(structure, field)),
   );
   const also = schemasAt(node, "allOf").flatMap((part) => compileRules(part, isResource, structure) ?? []);
-  const rules = rulesOf(node).map((rule) => compileRule(rule, shape));
+  const rules = rulesOf(node)
+    .filter((rule) => textAt(rule, "rule").trim() !== "")
+    .map((rule) => compileRule(rule, shape));
   const isBare = rules.length + fields.size + also.length === 0 && items === undefined && values === undefined;
   return isBare ? undefined : { node: structure, shape, rules, fields, items, values, also };
 }
