@@ -84,7 +84,8 @@ export async function runKind(plan: KindPlan): Promise<readonly Outcome[]> {
       outcomes.push(outcome);
       const wantsCommit = chance(rng, 50);
       if (!wantsCommit || isActing(target) || !isClean(outcome.exchange) || outcome.differences.length > 0) continue;
-      await stored.commit(next);
+      // A controller's write can make one server reject the update, and then they no longer have the same object.
+      if (!(await stored.commit(next))) return;
       committed.push(next);
     }
   };
@@ -121,7 +122,7 @@ async function observe(sent: Case, kind: string, send: () => Promise<Exchange>, 
   const first = await attempt();
   const isStale = [first.exchange.responses.kubernetes, first.exchange.responses.triarch].some((r) => r.status === 409);
   if (first.differences.length === 0 && !(isStale && stored)) return { case: sent, ...first, wasTransient: false };
-  if (isStale) await stored?.refresh();
+  if (isStale || first.differences.some(({ detail }) => detail.startsWith("status."))) await stored?.refresh();
   const second = await attempt();
   return { case: sent, ...second, wasTransient: !isStale && second.differences.length === 0 };
 }

@@ -7,6 +7,7 @@ import type { Update } from "../generate/seeds.ts";
 import { type Resource, versionPath } from "../surface/discovery.ts";
 import { type Encoding, protobufBody } from "./encoding.ts";
 import { valueDifferences, withPlaceholders } from "../../../../test/recorded/compare.ts";
+import { compareResponses } from "./responses.ts";
 
 /** A resource on both servers. */
 export interface Target {
@@ -29,15 +30,15 @@ export interface Stored {
   current(): JsonObject;
   /** Each server gets the edits on top of its own copy, which has its own uid and allocations. */
   update(update: Update, encoding: Encoding): Promise<Exchange>;
-  /** Stores an update as JSON. */
-  commit(update: Update): Promise<void>;
+  /** Stores an update as JSON, and reports whether both servers did. */
+  commit(update: Update): Promise<boolean>;
   /** Reads the object again, once the servers' own controllers have written the same status. */
   refresh(): Promise<void>;
 }
 
 const dryRun = "?dryRun=All";
 const settleMs = 150;
-const settleReadsMax = 10;
+const settleReadsMax = 60;
 
 /** Each resource has its own namespace, so that a stored quota or limit range affects no other kind. */
 function collectionPath({ apiVersion, name, namespaced }: Resource): string {
@@ -109,16 +110,26 @@ function storedObject(target: Target, path: string, created: Both<ApiResponse>):
       { kubernetes: edited(copies.kubernetes, edits), triarch: edited(copies.triarch, translated(edits, copies)) },
     );
 
+  const areEqual = (): boolean => {
+    const responseOf = (body: JsonObject): ApiResponse => ({ status: 200, body, warnings: [] });
+    const responses = { kubernetes: responseOf(copies.kubernetes), triarch: responseOf(copies.triarch) };
+    return compareResponses(target.resource.kind, {}, responses).length === 0;
+  };
   keep(created);
+  const wereEqual = areEqual();
   return {
     current: () => copies.kubernetes,
     update: (update, encoding) => put(update, encoding, dryRun),
-    commit: async (update) => keep((await put(update, "json", "")).responses),
+    commit: async (update) => {
+      const { responses } = await put(update, "json", "");
+      keep(responses);
+      return isSuccess(responses.kubernetes) && isSuccess(responses.triarch);
+    },
     refresh: async () => {
-      for (let reads = 0; reads < settleReadsMax; reads++) {
+      for (let reads = 0; reads < (wereEqual ? settleReadsMax : 1); reads++) {
         await sleep(settleMs);
         keep(await onBoth((side) => target.servers[side]({ method: "GET", path })));
-        if (valueDifferences(withPlaceholders(copies.kubernetes), withPlaceholders(copies.triarch)).next().done) return;
+        if (areEqual()) return;
       }
     },
   };
