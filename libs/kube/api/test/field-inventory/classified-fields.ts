@@ -39,6 +39,11 @@ export const classifiedFields: readonly Classification[] = [
     storedOnly: "triarch has no dynamic resource allocation, and the kubelet rejects such a pod",
   },
   { type: "api.core.v1.PodSpec", fields: "schedulingGroup", droppedByGate: "GenericWorkload" },
+  {
+    type: "api.core.v1.PodStatus",
+    fields: "nodeAllocatableResourceClaimStatuses",
+    droppedByGate: "DRANodeAllocatableResources",
+  },
   { type: "api.core.v1.VolumeProjection", fields: "clusterTrustBundle", droppedByGate: "ClusterTrustBundleProjection" },
   { type: "api.core.v1.VolumeProjection", fields: "podCertificate", droppedByGate: "PodCertificateRequest" },
   {
