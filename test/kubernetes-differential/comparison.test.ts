@@ -26,14 +26,15 @@ t.test("what each server chooses for itself is no difference", async (t) => {
   t.strictSame(details(left, right), ['defaults: metadata.name: "a.bcd24" -> "a.xz567"']);
 });
 
-t.test("every differing field and warning is reported", async (t) => {
+t.test("every differing field and warning is reported, and an unknown field once", async (t) => {
   t.strictSame(
-    details(created({ a: 1, b: [2n ** 62n] }, "x: old"), created({ b: [2n ** 62n + 1n] }, 'unknown field "a"')),
+    details(created({ a: 1, b: [2n ** 62n], ab: 1 }, "x: old"), created({ b: [2n ** 62n + 1n] }, 'unknown field "a"')),
     [
       "validation: warning only in Kubernetes: x: old",
       'fields: warning only in triarch: unknown field "a"',
-      "defaults: a: 1 -> absent",
+
       "defaults: b[0]: 4611686018427387904 -> 4611686018427387905",
+      "defaults: ab: 1 -> absent",
     ],
   );
 });
@@ -108,6 +109,12 @@ t.test("a known difference covers only its area, its kinds and whole details", a
   t.notOk(explanationOf(known, single("roles", "Role", "a: only in triarch: pods get")));
   t.notOk(explanationOf(known, single("roles", "ClusterRole", "a: only in triarch")));
   t.notOk(explanationOf(known, single("fields", "Role", "a: only in triarch")));
+});
+
+t.test("a known difference can be limited to objects with a field", async (t) => {
+  const known = [{ reason: "r", area: "defaults", withField: "spec.a", details: ["x"] } as const];
+  t.ok(explanationOf(known, { ...single("defaults", "Pod", "x"), sent: { spec: { a: 0 } } }));
+  t.notOk(explanationOf(known, { ...single("defaults", "Pod", "x"), sent: { spec: {} } }));
 });
 
 t.test("no listed difference covers an arbitrary fault", async (t) => {

@@ -29,7 +29,7 @@ export function compareResponses(kind: string, sent: JsonObject, responses: Both
     area === "defaults" &&
     warnings.length > 0 &&
     detail.endsWith("absent") &&
-    unknown.some((name) => detail.includes(name));
+    unknown.some((name) => new RegExp(`(^|[.:])${name}\\b`).test(detail));
   return [...warnings, ...findings(theirs, ours, kind).filter((finding) => !isConsequence(finding))].map((finding) => ({
     kind,
     sent,
