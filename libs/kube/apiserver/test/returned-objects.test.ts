@@ -57,7 +57,10 @@ t.test("an autoscaler keeps the CPU utilization that autoscaling/v1 writes", asy
   const scaleTargetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "d" };
   await post(path, { metadata: { name: "h" }, spec: { maxReplicas: 2, scaleTargetRef } });
   const status = { currentCPUUtilizationPercentage: 3 };
-  t.match(await patch(`${path}/h/status`, { status }), { status });
+  const metrics =
+    '[{"type":"Resource","resource":{"name":"cpu","currentAverageUtilization":3,"currentAverageValue":"0"}}]';
+  const annotations = { "autoscaling.alpha.kubernetes.io/current-metrics": metrics };
+  t.match(await patch(`${path}/h/status`, { status }), { status, metadata: { annotations } });
 });
 
 t.test("a claim's results get defaults, and a deallocated device loses its status", async (t) => {

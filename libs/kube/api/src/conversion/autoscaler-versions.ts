@@ -176,9 +176,10 @@ function flatten(name: string, source: JsonObject, reading: Reading): MutableObj
   for (const field of ["name", "container"]) if (textAt(source, field) !== "") flat[field] = textAt(source, field);
   const values = objectAt(source, reading) ?? {};
   for (const [from, to] of valueNames(name, reading)) copyTo(flat, to, ownField(values, from));
-  // v1 cannot omit this field.
-  if (reading === "current" && name !== "object" && name !== "external") flat["currentAverageValue"] ??= "0";
-  return flat;
+  // v1 cannot omit the average value of the other sources, and writes it after the utilization.
+  if (reading !== "current" || name === "object" || name === "external") return flat;
+  const { currentAverageValue = "0", ...rest } = flat;
+  return { ...rest, currentAverageValue };
 }
 
 function unflatten(name: string, flat: JsonObject, reading: Reading): MutableObject {
