@@ -16,6 +16,8 @@ export interface WriteContext {
   readonly nowMs: number;
   /** Absent if the write does not come from a request. */
   readonly user?: Requester;
+  /** Receives the warnings about what preparation changes. */
+  readonly warnings?: string[];
 }
 
 /** The part of DeleteOptions that determines the grace period. */
