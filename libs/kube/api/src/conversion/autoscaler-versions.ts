@@ -88,6 +88,10 @@ function toStored(object: MutableObject): void {
   const others = listsObjects(metrics).map((metric) => renameMetric(metric, "target", unflatten));
   spec["metrics"] = [...(target === undefined ? [] : [cpuMetric(target)]), ...others];
   if (isObject(behavior)) spec["behavior"] = schemaBehavior(behavior);
+  const averageUtilization = numberAt(status, "currentCPUUtilizationPercentage");
+  if (averageUtilization !== undefined) {
+    status["currentMetrics"] = [{ type: "Resource", resource: { name: "cpu", current: { averageUtilization } } }];
+  }
   if (isList(measured)) {
     status["currentMetrics"] = listsObjects(measured).map((metric) => renameMetric(metric, "current", unflatten));
   }
@@ -172,7 +176,10 @@ function flatten(name: string, source: JsonObject, reading: Reading): MutableObj
   for (const field of ["name", "container"]) if (textAt(source, field) !== "") flat[field] = textAt(source, field);
   const values = objectAt(source, reading) ?? {};
   for (const [from, to] of valueNames(name, reading)) copyTo(flat, to, ownField(values, from));
-  return flat;
+  // v1 cannot omit the average value of the other sources, and writes it after the utilization.
+  if (reading !== "current" || name === "object" || name === "external") return flat;
+  const { currentAverageValue = "0", ...rest } = flat;
+  return { ...rest, currentAverageValue };
 }
 
 function unflatten(name: string, flat: JsonObject, reading: Reading): MutableObject {

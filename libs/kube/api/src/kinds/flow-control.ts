@@ -1,6 +1,8 @@
 // The strategies of FlowSchema and PriorityLevelConfiguration. The specs of the mandatory objects `exempt` and
 // `catch-all` are fixed.
 import {
+  carryField,
+  childOf,
   dns1123Label,
   dns1123Subdomain,
   duplicate,
@@ -13,6 +15,7 @@ import {
   type JsonObject,
   type LimitedPriorityLevelConfiguration,
   listAt,
+  type MutableObject,
   type NonResourcePolicyRule,
   notSupported,
   objectAt,
@@ -27,7 +30,7 @@ import { checkEnum, checkRange, checkText, type Errors } from "../validation/bas
 import { goStruct } from "../validation/changes.ts";
 import { fixedFlowSchemas, fixedPriorityLevels } from "../validation/fixed-flow-control.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
-import { defineStrategy, keepMetadata } from "./generic.ts";
+import { defineStrategy, keepMetadataAndDeletion } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
 import { firstIndexOf } from "../validation/list-index.ts";
 
@@ -46,10 +49,18 @@ export const flowSchemas: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   generationFields: ["spec"],
   initialStatus: {},
-  prepareStatusUpdate: keepMetadata,
+  statusMetaPasses: [],
+  prepareStatusUpdate: keepAllMetadata,
   validate: (object) => [...validateFlowSchema(object), ...fixedErrors("FlowSchemaSpec", fixedFlowSchemas, object)],
   validateStatus: validateConditions,
 });
+
+function keepAllMetadata(next: MutableObject, old: JsonObject): void {
+  keepMetadataAndDeletion(next, old);
+  for (const field of ["generateName", "deletionGracePeriodSeconds"]) {
+    carryField(childOf(next, "metadata"), objectAt(old, "metadata") ?? {}, field);
+  }
+}
 
 /** Rejects a change to the spec of a mandatory object. */
 function fixedErrors(type: string, specs: Readonly<Record<string, JsonObject>>, object: JsonObject): Errors {
@@ -186,17 +197,19 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
   metaPasses: ["object"],
   generationFields: ["spec"],
   initialStatus: {},
-  prepareStatusUpdate: keepMetadata,
-  validate: (object) => {
+  statusMetaPasses: [],
+  prepareStatusUpdate: keepAllMetadata,
+  validate: (object, old = {}) => {
     const spec = sparse<PriorityLevelConfigurationSpec>(objectAt(object, "spec") ?? {});
+    const before = sparse<PriorityLevelConfigurationSpec>(objectAt(old, "spec") ?? {});
     const { type = "", limited, exempt } = spec;
     const errors: Errors = [];
     if (objectAt(objectAt(object, "metadata") ?? {}, "annotations")?.[zeroSharesKey] !== undefined) {
       errors.push(forbidden("metadata.annotations", `annotation '${zeroSharesKey}' is forbidden`));
     }
     const isExempt = textAt(objectAt(object, "metadata"), "name") === exemptName;
-    if (isExempt !== (type === "Exempt") && (isExempt || type === "Exempt")) {
-      errors.push(invalid("spec.type", type, "type must be 'Exempt' if and only if name is 'exempt'"));
+    if (isExempt !== (type === "Exempt")) {
+      errors.push(invalid("spec.type", type, "must be 'Exempt' if and only if `name` is 'exempt'"));
     }
     checkEnum(errors, "spec.type", type, ["Exempt", "Limited"]);
     if (type === "Exempt") {
@@ -207,7 +220,7 @@ export const priorityLevelConfigurations: KindStrategy = defineStrategy({
     } else if (type === "Limited") {
       if (exempt !== undefined) errors.push(forbidden("spec.exempt", "must be nil if the type is Limited"));
       if (limited === undefined) errors.push(required("spec.limited", "must not be empty when type is Limited"));
-      else checkLimited(errors, "spec.limited", limited);
+      else checkLimited(errors, "spec.limited", limited, before.limited?.limitResponse?.queuing);
     }
     return [...errors, ...fixedErrors("PriorityLevelConfigurationSpec", fixedPriorityLevels, object)];
   },
@@ -218,7 +231,12 @@ function checkShares(errors: Errors, path: string, shares = 0): void {
   if (shares < 0) errors.push(invalid(`${path}.nominalConcurrencyShares`, shares, "must be a non-negative integer"));
 }
 
-function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPriorityLevelConfiguration>): void {
+function checkLimited(
+  errors: Errors,
+  path: string,
+  limited: Sparse<LimitedPriorityLevelConfiguration>,
+  stored: Sparse<QueuingConfiguration> | undefined,
+): void {
   const { limitResponse = {}, borrowingLimitPercent = 0 } = limited;
   checkShares(errors, path, limited.nominalConcurrencyShares);
   const { type = "", queuing } = limitResponse;
@@ -229,7 +247,12 @@ function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPrior
   } else if (type === "Queue" && queuing === undefined) {
     errors.push(required(`${field}.queuing`, "must not be empty if limited.limitResponse.type is Limited"));
   } else if (type === "Queue" && queuing !== undefined) {
-    checkQueuing(errors, `${field}.queuing`, queuing);
+    checkQueuing(
+      errors,
+      `${field}.queuing`,
+      queuing,
+      queuing.queues === stored?.queues && queuing.handSize === stored?.handSize,
+    );
   }
   checkRange(errors, `${path}.lendablePercent`, limited.lendablePercent, 0, 100);
   if (borrowingLimitPercent < 0) {
@@ -238,7 +261,8 @@ function checkLimited(errors: Errors, path: string, limited: Sparse<LimitedPrior
   }
 }
 
-function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfiguration>): void {
+/** @param isStored whether the stored level has the same hand, which earlier releases bounded less strictly */
+function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfiguration>, isStored: boolean): void {
   const { queueLengthLimit = 0, queues = 0, handSize = 0 } = queuing;
   if (queueLengthLimit <= 0) errors.push(invalid(`${path}.queueLengthLimit`, queueLengthLimit, "must be positive"));
   if (queues <= 0) errors.push(invalid(`${path}.queues`, queues, "must be positive"));
@@ -246,18 +270,10 @@ function checkQueuing(errors: Errors, path: string, queuing: Sparse<QueuingConfi
   if (handSize <= 0) errors.push(invalid(`${path}.handSize`, handSize, "must be positive"));
   else if (handSize > queues) {
     errors.push(invalid(`${path}.handSize`, handSize, `should not be greater than queues (${queues})`));
-  } else if (handBits(queues, handSize) > handBitsMax) {
-    const bits = handBits(queues, handSize);
+  } else if (!isStored && Math.log2(queues) * handSize > handBitsMax) {
     const text = `required entropy bits of deckSize ${queues} and handSize ${handSize} should not be greater than ${handBitsMax}`;
-    errors.push(invalid(`${path}.handSize`, handSize, `${text}, is ${bits}`));
+    errors.push(invalid(`${path}.handSize`, handSize, text));
   }
-}
-
-/** Returns the bits of entropy needed to deal a hand without replacement. */
-function handBits(deckSize: number, handSize: number): number {
-  return Math.ceil(
-    Array.from({ length: handSize }, (_, i) => Math.log2(deckSize - i)).reduce((sum, bits) => sum + bits, 0),
-  );
 }
 
 function validateConditions(next: JsonObject): readonly FieldError[] {
@@ -266,6 +282,6 @@ function validateConditions(next: JsonObject): readonly FieldError[] {
   return types.flatMap((type, i) => {
     const path = `status.conditions[${i}].type`;
     const again = firstIndexOf(types, type) < i ? [duplicate(path, type)] : [];
-    return type === "" ? [...again, required(path, "must not be empty")] : again;
+    return type === "" ? [...again, required(path)] : again;
   });
 }

@@ -36,6 +36,7 @@ import { structDiff } from "../validation/struct-diff.ts";
 import { claimWarnings, renamedNodeLabels, volumeWarnings } from "../validation/storage-warnings.ts";
 import { defineStrategy } from "./generic.ts";
 import type { KindStrategy } from "../schema/strategy.ts";
+import { validateMountOptions } from "../validation/mount-options.ts";
 
 const resizeStates = [
   "ControllerResizeInProgress",
@@ -57,7 +58,7 @@ export const persistentVolumes: KindStrategy = defineStrategy({
     childOf(object, "status")["lastPhaseTransitionTime"] = timeText(nowMs);
   },
   prepareStatusUpdate: (next, old, { nowMs }) => keepTransitionTime(next, old, nowMs),
-  validate: validateVolume,
+  validate: (object, old) => [...validateVolume(object), ...validateMountOptions(object, old)],
   validateChange: (next, old) => {
     const [spec, before] = [specOf(next), specOf(old)];
     // Kubernetes validates an updated volume twice, as a volume and as part of the update.
