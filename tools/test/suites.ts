@@ -108,7 +108,7 @@ const namedSuites: readonly Suite[] = [
   {
     ...check,
     name: "sources",
-    files: ["test/{dead-code,wording}.test.ts", "test/{bench,docs,runner}/**/*.test.ts"],
+    files: ["test/{dead-code,wording}.test.ts", "test/{bench,docs,kubernetes-differential,kubernetes-release,runner}/**/*.test.ts"],
     sharesProcess: true,
     cores: 0.6,
   },
