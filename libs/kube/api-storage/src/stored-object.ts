@@ -86,9 +86,9 @@ export class ResourceForm {
     }
   }
 
-  convert(key: ObjectKey, { bytes }: ForeignValue, revision: number): EncodedBytes | StorageError {
+  convert(key: ObjectKey, { value }: ForeignValue, revision: number): EncodedBytes | StorageError {
     try {
-      return this.#readStored(bytes, revision);
+      return this.#readStored(value, revision);
     } catch (error) {
       return this.#corrupt(key, error);
     }
@@ -189,10 +189,10 @@ export class ResourceForm {
 
 /** A row that has not been converted yet. It keeps its whole page of rows in memory, which is cheaper than a copy of each. */
 class ForeignValue {
-  readonly bytes: Uint8Array;
+  readonly value: Uint8Array;
 
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
+  constructor(value: Uint8Array) {
+    this.value = value;
   }
 }
 
@@ -222,7 +222,7 @@ export class StoredObject implements EncodedObject {
     this.namespace = key.namespace;
     this.name = key.name;
     this.modRevision = modRevision;
-    this.rowBytes = content instanceof StorageError ? 0 : content.bytes.length;
+    this.rowBytes = rowBytesOf(content);
     this.#content = content;
   }
 
@@ -335,6 +335,11 @@ class SharedLabels {
     if (text.length <= sharedLabelsLengthMax) this.#byText.set(text, labels);
     return labels;
   }
+}
+
+function rowBytesOf(content: EncodedBytes | ForeignValue | StorageError): number {
+  if (content instanceof StorageError) return 0;
+  return content instanceof ForeignValue ? content.value.length : content.bytes.length;
 }
 
 const always = (): boolean => true;

@@ -25,7 +25,7 @@ async function server(t: Test) {
     return fixture.store.watch(prefix, from, handlers);
   };
   const store = new Proxy(fixture.store, {
-    get: (target, name) => (name === "watch" ? watch : Reflect.get(target, name).bind(target)),
+    get: (target, name) => (name === "watch" ? watch : (Reflect.get(target, name) as () => unknown).bind(target)),
   });
   const resources = fixture.another({ store });
   let writes = 0;
