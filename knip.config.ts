@@ -24,6 +24,7 @@ const rootEntries = [
   "test/cluster/{churn-session,pod-api-client}.ts",
   "test/compatibility/record.ts",
   "test/fuzz/targets/*.ts",
+  "test/lab/tenants-program.ts",
   "test/mutants/core-simulation.ts",
   "test/power-loss/member.ts",
   "test/scenario/{isolated,simulated,test-file}.ts",

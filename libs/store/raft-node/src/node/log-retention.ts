@@ -14,7 +14,7 @@ const sampleBytes = 64 * 1024;
 /** A follower cannot see how far another has come, and relies on it to catch up within this time. */
 export const staleEntryMs = 10_000;
 /** This much of the log's end stays in memory at any age. */
-export const keptLogBytesMin = 1024 * 1024;
+const keptLogBytesMin = 1024 * 1024;
 
 export class LogRetention {
   readonly #storage: MemoryStorage;
