@@ -9,6 +9,7 @@ import type { LabMachine } from "./machine.ts";
 
 /** What a unit's first process has allocated before it is moved stays uncounted. Its children inherit the cgroup. */
 const adoptEveryMs = 200;
+const removalAttemptsMax = 50;
 
 export interface MemoryUsage {
   readonly anonymousPeakBytes: number;
@@ -58,8 +59,16 @@ export class MemoryLimit {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#following;
-    for (const pid of await this.pids()) await move(pid, join(this.#folder, ".."));
-    await rmdir(this.#folder);
+    for (let attempt = 1; ; attempt++) {
+      for (const pid of await this.pids()) await move(pid, join(this.#folder, ".."));
+      try {
+        return await rmdir(this.#folder);
+      } catch (error) {
+        // A process may have started another before it was moved.
+        if (attempt === removalAttemptsMax) throw error;
+        await delay(adoptEveryMs);
+      }
+    }
   }
 
   async #follow(unitsPattern: string): Promise<void> {
