@@ -17,6 +17,7 @@ import { createInformer } from "@triarch/informer/internal";
 import { lockProgramPages } from "@triarch/machine/internal";
 import { revokedFileBeside } from "@triarch/pki/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
+import { paceCollections } from "@triarch/telemetry/internal";
 import { CachedFiles } from "./cached-files.ts";
 import { Enforcer } from "./enforcer.ts";
 import { GuardLease } from "./guard-lease.ts";
@@ -113,4 +114,7 @@ export async function main(system: Platform, lockPages: Machine["lockPages"] = (
   platform.process.exit();
 }
 
-if (import.meta.main) await main(systemPlatform, lockProgramPages);
+if (import.meta.main) {
+  paceCollections();
+  await main(systemPlatform, lockProgramPages);
+}

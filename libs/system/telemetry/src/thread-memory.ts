@@ -23,6 +23,13 @@ export function manageThreadMemory(): void {
   if (isMainThread) void trimRegularly();
 }
 
+/** Only the collections of `manageThreadMemory`, for a thread that must never wait for a disk. */
+export function paceCollections(): void {
+  if (isManaged) return;
+  isManaged = true;
+  void collectWhenDue();
+}
+
 /** Threads that start from now on get the young generation of their `resourceLimits`, which the flag would override. */
 export function limitYoungGenerationFlagToThisThread(): void {
   process.getBuiltinModule("node:v8").setFlagsFromString("--max-semi-space-size=0");

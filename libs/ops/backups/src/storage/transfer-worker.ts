@@ -1,6 +1,7 @@
 // The entry point of the thread that `TransferThread` starts.
 import { assertDefined } from "@triarch/base";
 import { runIfThread, type Platform } from "@triarch/platform";
+import { manageThreadMemory } from "@triarch/telemetry/internal";
 import type { TransferRequest, TransferResponse } from "./transfer-thread.ts";
 import { Transfers } from "./transfers.ts";
 
@@ -17,4 +18,8 @@ export function main(platform: Platform): void {
   });
 }
 
-await runIfThread(main);
+await runIfThread((platform) => {
+  // With continuous backups, the thread never ends.
+  manageThreadMemory();
+  main(platform);
+});
