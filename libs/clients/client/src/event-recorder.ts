@@ -8,6 +8,13 @@ const waitingMax = 1_000;
 /** The most repeated Events whose counts are cached. */
 const rememberedMax = 4_096;
 
+/** What a repetition needs. A whole Event, as the API returns it, is several times as large. */
+interface PostedEvent {
+  readonly namespace: string;
+  readonly name: string;
+  readonly count: number;
+}
+
 /** Posts core/v1 Events about objects; never blocks and never fails its caller. */
 export interface EventRecorder {
   event(about: ObjectReference, type: "Normal" | "Warning", reason: string, message: string): void;
@@ -27,7 +34,7 @@ export function createEventRecorder(options: {
 }): EventRecorder {
   const { client, clock, rng } = options;
   const waiting: Event[] = [];
-  const remembered = new Map<string, Event>();
+  const remembered = new Map<string, PostedEvent>();
   let dropped = 0;
   let running: Promise<void> | undefined;
 
@@ -38,9 +45,8 @@ export function createEventRecorder(options: {
     );
     const known = remembered.get(key);
     if (known !== undefined) {
-      const namespace = known.metadata.namespace ?? "default";
-      const name = known.metadata.name ?? "";
-      const count = (known.count ?? 1) + 1;
+      const { namespace, name } = known;
+      const count = known.count + 1;
       const patch = { count, lastTimestamp: event.lastTimestamp };
       try {
         await client.patch(resourceRefs.events, { namespace, name }, patch, { type: "merge" });
@@ -50,9 +56,9 @@ export function createEventRecorder(options: {
         if (!(error instanceof ApiError) || error.code !== 404) throw error; // Expired: create it again.
       }
     }
-    const created = await client.create(resourceRefs.events, event);
+    const { namespace = "default", name = "" } = (await client.create(resourceRefs.events, event)).metadata;
     remembered.delete(key);
-    remembered.set(key, created);
+    remembered.set(key, { namespace, name, count: 1 });
     for (const oldest of remembered.keys()) {
       if (remembered.size <= rememberedMax) break;
       remembered.delete(oldest);
