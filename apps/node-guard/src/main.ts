@@ -17,7 +17,7 @@ import { createInformer } from "@triarch/informer/internal";
 import { lockProgramPages } from "@triarch/machine/internal";
 import { revokedFileBeside } from "@triarch/pki/internal";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { paceCollections } from "@triarch/telemetry/internal";
+import { manageHeap } from "@triarch/telemetry/internal";
 import { CachedFiles } from "./cached-files.ts";
 import { Enforcer } from "./enforcer.ts";
 import { GuardLease } from "./guard-lease.ts";
@@ -115,6 +115,6 @@ export async function main(system: Platform, lockPages: Machine["lockPages"] = (
 }
 
 if (import.meta.main) {
-  paceCollections();
+  manageHeap();
   await main(systemPlatform, lockProgramPages);
 }

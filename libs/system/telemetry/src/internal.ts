@@ -19,7 +19,7 @@ export { workQueueMetrics } from "./workqueue-metrics.ts";
 export type { WorkQueueMetrics } from "./workqueue-metrics.ts";
 export { livenessSocketVariable, serveLiveness } from "./liveness-socket.ts";
 export { glibcAllocator, type Allocator } from "./allocator.ts";
-export { limitYoungGenerationFlagToThisThread, manageThreadMemory, paceCollections } from "./thread-memory.ts";
+export { limitYoungGenerationFlagToThisThread, manageHeap, manageThreadMemory } from "./thread-memory.ts";
 export { forwardingLogger, sentenceLogger, type LogEntry } from "./sentence-logger.ts";
 export { loggerOf, type LoggerOrSay, type Say } from "./compat/say.ts";
 export { BackgroundLog } from "./background-log.ts";

@@ -12,21 +12,26 @@ const idleUtilizationMax = 0.05;
 const smallYoungBytes = 4 * 2 ** 20;
 /** In a larger process, a trim could delay other threads, such as the store's. */
 const trimmedBytesMax = 400 * 2 ** 20;
+/**
+ * A small buffer keeps the whole block of the pool that it was cut from. Each TLS connection and each watch holds such a
+ * buffer for its life, so with Node's 64 KiB they would pin 20 MiB on a leading server.
+ */
+const bufferPoolBytes = 16 * 1024;
 
 let isManaged = false;
 
 /** Call it on each thread that runs for long. Further calls do nothing. */
 export function manageThreadMemory(): void {
   if (isManaged) return;
-  isManaged = true;
-  void collectWhenDue();
+  manageHeap();
   if (isMainThread) void trimRegularly();
 }
 
-/** Only the collections of `manageThreadMemory`, for a thread that must never wait for a disk. */
-export function paceCollections(): void {
+/** The part of `manageThreadMemory` that opens no file, for a thread that must never wait for a disk. */
+export function manageHeap(): void {
   if (isManaged) return;
   isManaged = true;
+  Buffer.poolSize = bufferPoolBytes;
   void collectWhenDue();
 }
 
