@@ -1,7 +1,9 @@
 // Three servers and an agent through a lost store, a quorum recovery and a restore.
-import { readdir, rename, rm } from "node:fs/promises";
+import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
+import type { Check } from "@triarch/host/internal";
+import type { HostSpec } from "@triarch/host-files/internal";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { configMaps, formCluster, healthy, runPod } from "./servers.ts";
@@ -43,6 +45,20 @@ t.test("three servers", options, async (t) => {
       return names.length === 5 ? names : undefined;
     });
     t.match(objects, [/^cluster\./, /\/a1$/, /\/s1$/, /\/s2$/, /\/s3$/]);
+  });
+
+  await t.test("doctor tests a new server that this one has not recorded yet", async (t) => {
+    const behind = join(s1.folder, "behind");
+    for (const name of ["pki", "kubeconfig"]) await cp(join(s1.dataDir, name), join(behind, name), { recursive: true });
+    const spec = JSON.parse(await readFile(join(s1.dataDir, "host.json"), "utf8")) as HostSpec;
+    const recorded = spec.servers.filter(({ name }) => name !== "s3");
+    await writeFile(join(behind, "host.json"), JSON.stringify({ ...spec, servers: recorded }));
+    const { stdout } = await s1.try("doctor", "--cluster", "--data-dir", behind, "-o", "json");
+    const { checks } = JSON.parse(stdout) as { checks: Check[] };
+    t.same(
+      checks.filter(({ name }) => /^s\d to s\d$/.test(name)).map(({ name, result }) => `${name}: ${result}`),
+      ["s1 to s2: ok", "s1 to s3: ok", "s2 to s1: ok", "s2 to s3: ok", "s3 to s1: ok", "s3 to s2: ok"],
+    );
   });
 
   await t.test("the first server loses its store, and rejoins as a new member", async (t) => {

@@ -14,7 +14,7 @@ export {
   type Membership,
   type QuorumMember,
 } from "./model/desired.ts";
-export { addressOf, failuresTolerated, hostPort, type ServerEndpoint } from "./model/endpoint.ts";
+export { addressOf, failuresTolerated, hostPort, memberEndpoint, type ServerEndpoint } from "./model/endpoint.ts";
 export { compareIncarnations, firstIncarnation, nextIncarnationNumber, type Incarnation } from "./model/incarnation.ts";
 export {
   isStarted,

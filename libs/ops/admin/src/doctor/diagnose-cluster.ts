@@ -1,11 +1,11 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
 import { isIP } from "node:net";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { MemberAccess, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
 import { hostAddresses, type Node, type Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host/internal";
 import { tunnelPortOf } from "@triarch/host-files/internal";
-import { typedSettings, type ServerEndpoint } from "@triarch/host-plan";
+import { memberEndpoint, typedSettings, type ServerEndpoint } from "@triarch/host-plan";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor/internal";
@@ -23,15 +23,31 @@ import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface ClusterDiagnosisOptions extends ClusterTarget, Pick<PodOptions, "image" | "timeoutMs" | "signal"> {}
 
+const memberListTimeoutMs = 2_000;
+
 /** Without a quorum, only the servers are tested. */
 export async function diagnoseCluster(
   options: ClusterDiagnosisOptions,
   { platform }: WithPlatform,
 ): Promise<readonly Check[]> {
   const cluster = await openCluster(options, { platform });
-  const network = await checkNetwork(cluster, options);
+  const network = await checkNetwork(await withNewServers(cluster), options);
   const backups = deploymentOf(cluster).preparesForLoss ? await checkBackups(platform, async () => cluster) : [];
   return [...network, ...backups];
+}
+
+/** A server records a new voter some seconds after that one is ready, and this command often follows a join at once. */
+async function withNewServers(cluster: ClusterConnection): Promise<ClusterConnection> {
+  const recorded = deploymentOf(cluster).supervisors;
+  if (recorded.length === 0) return cluster;
+  // Without a quorum, or with the etcd ports closed to this machine, the recorded servers are still worth testing.
+  const list = await MemberAccess.of(cluster)
+    .request((client) => client.memberList(), memberListTimeoutMs)
+    .catch(() => undefined);
+  const added = (list?.members ?? [])
+    .filter(({ name, isLearner }) => name !== "" && !isLearner && !recorded.some((server) => server.name === name))
+    .map((member) => memberEndpoint(member, typedSettings(cluster.settings).port));
+  return { ...cluster, servers: [...recorded, ...added] };
 }
 
 async function checkNetwork(cluster: ClusterConnection, options: ClusterDiagnosisOptions): Promise<readonly Check[]> {

@@ -20,6 +20,21 @@ export function addressOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, "");
 }
 
+/** A member of the store, as the etcd port lists it. */
+interface ListedMember {
+  readonly id: bigint;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+}
+
+/** The store does not know the API's port, which is the same on all servers. */
+export function memberEndpoint({ id, name, peerUrls, clientUrls }: ListedMember, apiPort: number): ServerEndpoint {
+  const [peerUrl = ""] = peerUrls;
+  const [etcdUrl = ""] = clientUrls;
+  return { name, apiUrl: `https://${hostPort(addressOf(peerUrl), apiPort)}`, etcdUrl, peerUrl, id: id.toString(16) };
+}
+
 /** How many more voters may fail before the quorum is lost. */
 export function failuresTolerated(voters: number, available: number): number {
   return Math.max(0, available - (Math.floor(voters / 2) + 1));

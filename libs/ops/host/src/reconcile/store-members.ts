@@ -2,7 +2,7 @@
 import { MemberAccess } from "@triarch/access/internal";
 import type { EtcdClient } from "@triarch/etcd-grpc/internal";
 import { etcdTls, type Topology } from "@triarch/host-files/internal";
-import { addressOf, hostPort, typedSettings, type HostAction, type Quorum } from "@triarch/host-plan";
+import { memberEndpoint, typedSettings, type HostAction, type Quorum } from "@triarch/host-plan";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { perPlatform, type Platform } from "@triarch/platform";
 import { MemberConnections } from "./member-connections.ts";
@@ -39,10 +39,8 @@ async function quorumAt(client: EtcdClient, topology: Topology): Promise<Quorum>
   const { header, members } = await client.memberList();
   const { leader } = await client.status();
   const started = members.filter(({ name, clientUrls }) => name !== "" && clientUrls.length > 0);
-  const endpointOf = ({ id, name, peerUrls: [peerUrl = ""], clientUrls: [etcdUrl = ""] }: (typeof members)[number]) => {
-    const apiUrl = `https://${hostPort(addressOf(peerUrl), typedSettings(topology.settings).port)}`;
-    return { name, apiUrl, etcdUrl, peerUrl, id: id.toString(16) };
-  };
+  const { port } = typedSettings(topology.settings);
+  const endpointOf = (member: (typeof members)[number]) => memberEndpoint(member, port);
   const servers = started.filter(({ isLearner }) => !isLearner).map(endpointOf);
   return {
     storeId: (header?.clusterId ?? 0n).toString(16),
