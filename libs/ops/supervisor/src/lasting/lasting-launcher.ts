@@ -124,7 +124,7 @@ export class LastingLauncher {
   async #withoutReset(run: RunningProcess | undefined, kill: () => Promise<void>): Promise<void> {
     const devices = run === undefined ? [] : await watchdogsOf(this.#platform, run.pid);
     await kill();
-    for (const device of devices) disarmWatchdog(this.#platform, device);
+    for (const device of devices) await disarmWatchdog(this.#platform, device);
   }
 
   #write(record: LastingRecord): void {
