@@ -8,7 +8,7 @@ import { ThreeMasters } from "../support/three-masters.ts";
 import { until } from "../support/until.ts";
 
 const timeout = 1_200_000;
-const released = join(await buildRelease(), "../../..");
+const released = join(await buildRelease("0.5.0"), "../../..");
 const protobuf = "application/vnd.kubernetes.protobuf";
 const [podsPath, driversPath] = ["/api/v1/namespaces/default/pods", "/apis/storage.k8s.io/v1/csidrivers"];
 const autoscalersPath = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";

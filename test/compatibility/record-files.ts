@@ -50,9 +50,13 @@ export const guardMemory: failover.GuardMemory = {
 };
 export const compactionProgress = { retentionMs: 300_000, dueInMs: 120_000, revisions: [10, 20] };
 
+/** Imports the release's module that matches a pattern. */
+export function loaderOf(checkout: string): <T>(pattern: string) => Promise<T> {
+  return (pattern) => import(globSync(join(checkout, pattern))[0] ?? pattern);
+}
+
 export async function recordFiles(checkout: string, out: string): Promise<void> {
-  const load = <T>(pattern: string): Promise<T> =>
-    import(globSync(join(checkout, pattern))[0] ?? pattern) as Promise<T>;
+  const load = loaderOf(checkout);
   const folder = mkdtempSync(join(tmpdir(), "triarch-record-"));
 
   const { NodeDirectories } = await load<typeof nodeDirectories>("apps/kubelet/src/**/node-directories.ts");

@@ -11,6 +11,7 @@ import { recordDefaults } from "./record-defaults.ts";
 import { recordFiles } from "./record-files.ts";
 import { recordHistories } from "./record-histories.ts";
 import { recordHosts } from "./record-hosts.ts";
+import { recordNodeFiles } from "./record-node-files.ts";
 import {
   addedTo,
   components,
@@ -19,7 +20,6 @@ import {
   fixtureKey,
   flagsOf,
   jsonFields,
-  packageExports,
   type Run,
   type Surface,
 } from "./surface.ts";
@@ -56,8 +56,8 @@ async function sealedSnapshot(): Promise<string> {
   throw new Error("no scheduled snapshot was taken");
 }
 
-/** Every release's flags and exports are checked against the same sources, so a fixture has only those that it added. */
-function withoutEarlier(part: "commands" | "programs" | "exports", surface: Surface): Surface {
+/** Every release's flags are checked against the same sources, so a fixture has only those that it added. */
+function withoutEarlier(part: "commands" | "programs", surface: Surface): Surface {
   const isEarlier = (file: string) => dirname(file).localeCompare(out, "en", { numeric: true }) < 0;
   const files = globSync(join(dirname(out), "*/surface.json")).filter(isEarlier);
   const earlier = files.map((file) => (JSON.parse(readFileSync(file, "utf8")) as Record<typeof part, Surface>)[part]);
@@ -66,6 +66,7 @@ function withoutEarlier(part: "commands" | "programs" | "exports", surface: Surf
 
 mkdirSync(out, { recursive: true });
 await recordFiles(checkout, out);
+await recordNodeFiles(checkout, out);
 await recordDefaults(checkout, out);
 await recordHistories(checkout, out);
 const hostJson = await recordHosts(checkout, out);
@@ -94,7 +95,6 @@ try {
     hostJson,
     commands: withoutEarlier("commands", await commandFlags([])),
     programs: withoutEarlier("programs", programs),
-    exports: withoutEarlier("exports", packageExports(checkout)),
   };
   writeFileSync(join(out, "surface.json"), `${JSON.stringify(surface, undefined, 1)}\n`);
 } finally {

@@ -23,6 +23,7 @@ import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
 import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import fourth from "./fixtures/0.4.0/surface.json" with { type: "json" };
 import fifth from "./fixtures/0.5.0/surface.json" with { type: "json" };
+import sixth from "./fixtures/0.6.0/surface.json" with { type: "json" };
 import { agentShape, encryptionConfiguration, peerCluster, secretValue, serverShape } from "./host-fixture.ts";
 import { checkpoint, compactionProgress, pulledImage } from "./record-files.ts";
 import { hostJsonFields } from "./record-hosts.ts";
@@ -37,6 +38,7 @@ for (const [version, released] of Object.entries({
   "0.3.0": third,
   "0.4.0": fourth,
   "0.5.0": fifth,
+  "0.6.0": sixth,
 })) {
   const fixture = (name: string) => join(import.meta.dirname, "fixtures", version, name);
 
@@ -144,7 +146,7 @@ t.test("0.3.0: keyring, ledger and segments, and a recovery key for them", { tim
   );
 });
 
-for (const version of ["0.4.0", "0.5.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
   t.test(`${version}: recovery files, enrolled keys and the key index`, { timeout, skip }, async (t) => {
     const server = await TestHost.create(serverShape);
     t.teardown(() => server.destroy());

@@ -15,6 +15,7 @@ import second from "./fixtures/0.2.0/surface.json" with { type: "json" };
 import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import fourth from "./fixtures/0.4.0/surface.json" with { type: "json" };
 import fifth from "./fixtures/0.5.0/surface.json" with { type: "json" };
+import sixth from "./fixtures/0.6.0/surface.json" with { type: "json" };
 import {
   disruptiveJsonFields,
   fixtureBasePort,
@@ -28,7 +29,14 @@ import {
 } from "./surface.ts";
 
 /** Each has only the flags and exports that it added to the earlier ones. */
-const releases = Object.entries({ "0.1.0": first, "0.2.0": second, "0.3.0": third, "0.4.0": fourth, "0.5.0": fifth });
+const releases = Object.entries({
+  "0.1.0": first,
+  "0.2.0": second,
+  "0.3.0": third,
+  "0.4.0": fourth,
+  "0.5.0": fifth,
+  "0.6.0": sixth,
+});
 const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
 t.setTimeout(600_000);
@@ -40,9 +48,10 @@ function helpOf(command: string): string {
   return found?.helpInformation() ?? "";
 }
 
-t.test("every package keeps its exports", async (t) => {
+t.test("every package keeps the exports that releases up to 0.5.0 recorded", async (t) => {
   const exports = packageExports(top);
-  for (const [version, released] of releases) t.strictSame(missingFrom(released.exports, exports), [], version);
+  for (const [version, released] of releases)
+    if ("exports" in released) t.strictSame(missingFrom(released.exports, exports), [], version);
 });
 
 t.test("every command and program keeps its flags", async (t) => {

@@ -12,7 +12,7 @@ import { awaitCommitments, Writers } from "./writers.ts";
 
 const timeout = 1_800_000;
 /** An upgrade cannot skip a minor version. */
-const versions: readonly PackageVersion[] = ["0.4.0", "released", "current", "next"];
+const versions: readonly PackageVersion[] = ["0.4.0", "0.5.0", "released", "current", "next"];
 
 const skip = await needs(needsLab(), needsKubectl());
 

@@ -128,9 +128,9 @@ async function opensOnlyPublished(t: Test, runtime: Runtime, firewall: Firewall)
 
 async function changesVersion(t: Test, runtime: Runtime): Promise<void> {
   const lab = await HostLab.of(t);
-  const host = await lab.addHost("s1", "192.0.2.11", { runtime, version: "released" });
+  const host = await lab.addHost("s1", "192.0.2.11", { runtime, version: "0.5.0" });
   const url = `${host.address}:443`;
-  const changeTo = async (version: "current" | "released"): Promise<void> => {
+  const changeTo = async (version: "current" | "0.5.0"): Promise<void> => {
     await host.install(await lab.packages.debOf(version));
     await host.run("systemctl restart triarch-server");
     if (version === "current")
@@ -142,7 +142,7 @@ async function changesVersion(t: Test, runtime: Runtime): Promise<void> {
     t.ok(await awaitResponse(lab, url, text), `a pod that starts ${text} has its port`);
   };
   /** One connection lasts throughout, and a new one is made ten times a second. */
-  const withoutGap = async (version: "current" | "released"): Promise<void> => {
+  const withoutGap = async (version: "current" | "0.5.0"): Promise<void> => {
     const done = `${lab.lab.folder}/done`;
     const client = `rm -f ${done}; exec 3<>/dev/tcp/${host.address}/7
       until [ -e ${done} ]; do echo x >&3; read -t 5 <&3; exec 4<>/dev/tcp/${host.address}/443; sleep 0.1; done`;
@@ -159,7 +159,7 @@ async function changesVersion(t: Test, runtime: Runtime): Promise<void> {
   // As after a reboot: nothing of portmap is left, so it will append its jumps after ours.
   await host.run(flushRules);
   await awaitResponse(lab, url, "upgraded");
-  await withoutGap("released");
+  await withoutGap("0.5.0");
   await replacePod("rolled-back");
   await withoutGap("current");
   await uninstallFreesPort(t, lab, host);

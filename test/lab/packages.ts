@@ -14,8 +14,8 @@ import { stage, top } from "../../tools/package/stage.ts";
 import { laterVersion } from "../hosts/installation.ts";
 import { installRelease } from "../hosts/release-checkout.ts";
 
-/** "released" is 0.5.0. */
-const releaseCommits = { "0.4.0": "f4222c50", released: "3e184e00" } as const;
+/** "released" is 0.6.0. */
+const releaseCommits = { "0.4.0": "f4222c50", "0.5.0": "3e184e00", released: "9b36b081" } as const;
 const releasesFolder = process.env["TRIARCH_RELEASES"] ?? join(top, ".cache/releases");
 const architecture = process.arch === "arm64" ? "arm64" : "x64";
 /** The labs of one process would use the same ports and folders for it. */

@@ -55,8 +55,10 @@ t.test("an upgrade from 0.4.0", { timeout, skip: await needs(needsLab(), needsKu
   t.not(before, "");
 
   // An upgrade cannot skip a minor version.
-  for (const host of hosts) await host.install(await lab.packages.debOf("released"));
-  await s1.triarch("upgrade");
+  for (const version of ["0.5.0", "released"] as const) {
+    for (const host of hosts) await host.install(await lab.packages.debOf(version));
+    await s1.triarch("upgrade");
+  }
   for (const host of hosts) {
     await host.upload(await lab.packages.debOf("current"));
     t.match(await reader.follow(host, "apt-get install"), "keeps its version until you run `triarch upgrade`");

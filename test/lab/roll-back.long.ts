@@ -1,4 +1,4 @@
-// Follows docs/guides/upgrades.md from 0.5.0, which has Kubernetes 1.36, and back. Clients write, a Deployment keeps
+// Follows docs/guides/upgrades.md from the last release, and back. Clients write, a Deployment keeps
 // rolling and a pod serves requests throughout.
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
@@ -15,19 +15,8 @@ import { dataDir, type LabHost } from "./lab-host.ts";
 const timeout = 2_400_000;
 const reader = new GuideReader("upgrades.md");
 const image = "triarch/busybox:local";
-const servingBundle = { signerName: "kubernetes.io/kube-apiserver-serving", labelSelector: {}, path: "ca.pem" };
-
-/** A pod that prints the cluster's trust bundle. */
-function trusting(name: string, placement: object): string {
-  const volumeMounts = [{ name: "trust", mountPath: "/trust" }];
-  const spec = {
-    ...placement,
-    terminationGracePeriodSeconds: 1,
-    containers: [{ name: "c", image, command: ["sh", "-c", "cat /trust/ca.pem; sleep 3600"], volumeMounts }],
-    volumes: [{ name: "trust", projected: { sources: [{ clusterTrustBundle: servingBundle }] } }],
-  };
-  return JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec });
-}
+/** The Kubernetes releases that the last release and this checkout serve. */
+const [releasedMinor, currentMinor] = ["37", "37"];
 
 /** Runs each step in a loop of its own until `stop`. A step that fails is counted and repeated. */
 function startLoad(steps: Readonly<Record<string, (turn: number) => Promise<unknown>>>) {
@@ -62,7 +51,7 @@ function startLoad(steps: Readonly<Record<string, (turn: number) => Promise<unkn
 }
 
 t.setTimeout(timeout);
-t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), needsKubectl()) }, async (t) => {
+t.test("from the last release and back", { timeout, skip: await needs(needsLab(), needsKubectl()) }, async (t) => {
   const lab = await HostLab.of(t);
   const add = (name: string, last: number) => lab.addHost(name, `192.0.2.${last}`, { version: "released" });
   const hosts = await Promise.all([add("s1", 11), add("s2", 12), add("s3", 13), add("a1", 21)]);
@@ -84,7 +73,6 @@ t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), n
   await healthy(s1, 3);
 
   const environment = { KUBECONFIG: `${dataDir}/kubeconfig` };
-  const create = (manifest: string) => s1.run('echo "$POD" | kubectl create -f -', { ...environment, POD: manifest });
   const at = (server: LabHost, ...args: string[]) => server.kubectl("--server", server.url, ...args);
   const minorAt = async (server: LabHost): Promise<string> =>
     (JSON.parse(await at(server, "get", "--raw=/version")) as { minor: string }).minor;
@@ -127,7 +115,7 @@ t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), n
   for (const server of servers) await server.install(current);
   t.comment("%s", await reader.follow(s1, "--dry-run"));
   t.comment("%s", await reader.follow(s1, "triarch upgrade\n"));
-  await awaitMinor("37");
+  await awaitMinor(currentMinor);
   await healthy(s1, 3);
   await load.progress();
   t.equal(
@@ -136,22 +124,8 @@ t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), n
     "an upgrade alone uses nothing new",
   );
 
-  await create(trusting("scheduled", { nodeSelector: { "kubernetes.io/hostname": "a1" } }));
-  await create(trusting("bound", { nodeName: "a1" }));
-  const awaitText = (text: string, ...args: string[]) =>
-    until(text, patienceMs, async () => (await s1.kubectl(...args)).includes(text) || undefined);
-  await awaitText("kubelet older than 1.37", "describe", "pod/scheduled");
-  await awaitText("clusterTrustBundle is not supported", "describe", "pod/bound");
-  t.equal(await a1.run("docker ps --all --quiet --filter name=_c_bound"), "", "the earlier kubelet starts no such pod");
-  await s1.kubectl("delete", "pod/bound");
   await a1.install(current);
   await s1.triarch("upgrade");
-  await awaitText("BEGIN CERTIFICATE", "logs", "scheduled");
-
-  const blocked = await s1.try("upgrade", "--check-rollback");
-  t.match(blocked, { exitCode: 1, stdout: /Pod default\/scheduled: spec.volumes\[0\].projected.sources\[0\].cluster/ });
-  await s1.kubectl("delete", "pod/scheduled");
-  t.equal((await s1.try("upgrade", "--check-rollback")).exitCode, 0);
 
   await reader.follow(s1, "--cancel");
   const leader = (await s1.status()).members.find(({ role }) => role === "leader")?.name;
@@ -162,7 +136,7 @@ t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), n
     await reader.follow(host, `systemctl restart triarch-${host === a1 ? "agent" : "server"}`);
     if (host === a1) continue;
     await healthy(host, 3);
-    await awaitMinor("36");
+    await awaitMinor(releasedMinor);
     await load.progress();
   }
 
@@ -173,11 +147,12 @@ t.test("to Kubernetes 1.37 and back", { timeout, skip: await needs(needsLab(), n
   const lost = counts.get("writes")?.done.filter((turn) => !stored.has(`configmap/write-${turn}`));
   t.strictSame(lost, [], "no acknowledged write is lost");
   t.strictSame(counts.get("requests")?.failures, [], "the Service responds throughout");
-  for (const [name, minors] of seen) t.strictSame(minors, ["36", "37", "36"], `${name} changes once in each direction`);
+  const expected = [releasedMinor, currentMinor, releasedMinor].filter((minor, i, all) => minor !== all[i - 1]);
+  for (const [name, minors] of seen) t.strictSame(minors, expected, `${name} changes at most once in each direction`);
   t.equal(await helloContainers(), before, "containers keep running");
   const drill = await s1.triarch("drill", "run", "point-in-time-restore", "--yes");
-  t.match(drill, /^point-in-time-restore: passed$/m, "0.5.0 restores a store with objects of 1.37");
-  // Strict patches fail while a stored object has a field of 1.37, so this step or its component must have written it again.
+  t.match(drill, /^point-in-time-restore: passed$/m, "the release restores what this version stored");
+  // Strict patches fail while a stored object has a field of a later Kubernetes, so this step or its component must have written it again.
   await reader.follow(s1, "--subresource=status");
   const metadata = (name: string) => ({ name, annotations: { after: "roll-back" } });
   const manifests = [
