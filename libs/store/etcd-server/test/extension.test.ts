@@ -6,6 +6,7 @@ import { silentLogger } from "@triarch/telemetry/internal";
 import { freePorts } from "@triarch/test-ports";
 import { waitFor } from "@triarch/time";
 import { startStoreMember, type MemberAccess } from "../src/internal.ts";
+import { LocalCluster } from "./local-cluster.ts";
 
 t.test("an extension writes through its member, and can still read while it closes", async (t) => {
   const started: MemberAccess[] = [];
@@ -76,4 +77,23 @@ t.test("an extension learns that it leads only when it can read the last leader'
   t.equal(first.hasWrite, true);
   const atElection = seen.find((call) => call.member === first.member && call.isElected);
   t.strictSame([atElection?.member, atElection?.leader], [first.member, undefined], "no leader until it has caught up");
+});
+
+t.test("an extension's read barrier needs a quorum, also on a member that still names itself the leader", async (t) => {
+  const accesses = new Map<string, MemberAccess>();
+  const cluster = await LocalCluster.start(t, 3, {
+    onAccess: (access) => void accesses.set(access.member, access),
+  });
+  const { name, server } = await cluster.leader();
+  const [leader, followers] = [assertDefined(accesses.get(name), name), await cluster.followers()];
+  const follower = assertDefined(accesses.get(followers[0] ?? ""), "a follower");
+  const { header } = await server.put({ key: utf8("k"), value: utf8("v") });
+  await follower.readBarrier();
+  t.equal(follower.revision(), header?.revision);
+
+  await Promise.all(followers.map((member) => cluster.stop(member)));
+  const rejected = t.rejects(leader.readBarrier(), "the barrier waits until the member stops");
+  await t.resolves(server.txn({}), "as in etcd, an empty transaction is a serializable read");
+  await cluster.stop(name);
+  await rejected;
 });

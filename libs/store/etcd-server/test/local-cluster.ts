@@ -3,12 +3,20 @@ import { backupExtension } from "@triarch/backups";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry/internal";
 import { freePorts } from "@triarch/test-ports";
-import { startStoreMember, type EtcdServer, type InitialMember, type RunningStore } from "../src/internal.ts";
-import { startStore, type StoreOptions } from "./start-store.ts";
+import {
+  startStoreMember,
+  type EtcdServer,
+  type InitialMember,
+  type MemberAccess,
+  type RunningStore,
+} from "../src/internal.ts";
+import type { StoreOptions } from "./start-store.ts";
 
 interface ClusterOptions extends Partial<StoreOptions> {
   /** The platform of the backup controller alone. */
   readonly backupPlatform?: Platform;
+  /** Receives the backup controller's access to each member. */
+  readonly onAccess?: (access: MemberAccess) => void;
 }
 
 interface Teardown {
@@ -85,11 +93,13 @@ export class LocalCluster {
       ...more,
       onFatal: (error) => failed.resolve(error.message),
     };
-    const { backupPlatform } = this.#options;
-    const startExtension = backupPlatform && backupExtension(backupPlatform, options, options);
-    const store = await (startExtension
-      ? startStoreMember(systemPlatform, { ...options, startExtension })
-      : startStore(options));
+    const { backupPlatform = systemPlatform, onAccess } = this.#options;
+    const startBackups = backupExtension(backupPlatform, options, options);
+    const startExtension = (access: MemberAccess) => {
+      onAccess?.(access);
+      return startBackups(access);
+    };
+    const store = await startStoreMember(systemPlatform, { ...options, startExtension });
     this.#ids.set(name, store.memberId);
     this.#running.set(name, { store, failed: failed.promise });
     return store;

@@ -15,6 +15,8 @@ export class Announcer {
   readonly #destination: Destination;
   #announcedServers: readonly string[] | undefined;
   #owesNotice = true;
+  /** The number of this member's first notice as the leader. */
+  #takeover: number | undefined;
 
   constructor(context: SeriesContext, destination: Destination) {
     this.#context = context;
@@ -36,6 +38,16 @@ export class Announcer {
     }
   }
 
+  /**
+   * Whether a former leader may have written another writer's notice late, for example after a pause. It then has the
+   * number of this member's first one. The response is another notice, which a running clone cannot overlook.
+   */
+  excuse(number: number): boolean {
+    const mayBeLate = number === this.#takeover;
+    this.#owesNotice ||= mayBeLate;
+    return mayBeLate;
+  }
+
   /** Writes a notice if one is due. */
   async announce(hasSeenLife: boolean): Promise<void> {
     this.#owesNotice ||= hasSeenLife;
@@ -49,7 +61,9 @@ export class Announcer {
       links.filter(({ earlier }) => earlier === history.id),
     );
     const highest = Math.max(0, ...earlier.map(({ number }) => number), ...linked.map(({ seen }) => seen.notice));
-    await this.#write(noticeName({ series, number: leads(store) ? highest + 1 : 0, atMs: clock.nowMs() }));
+    const number = leads(store) ? highest + 1 : 0;
+    if (number > 0) this.#takeover ??= number;
+    await this.#write(noticeName({ series, number, atMs: clock.nowMs() }));
     [this.#owesNotice, this.#announcedServers] = [false, servers];
     // A locked bucket keeps them all, so only the last few are tried.
     const replaced = earlier.sort((left, right) => right.number - left.number).slice(0, removalsMax);

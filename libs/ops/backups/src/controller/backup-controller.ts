@@ -44,6 +44,14 @@ interface Wanted {
   readonly history: HistoryRecord;
 }
 
+/** A session that could not be opened. */
+interface Failed {
+  readonly key: string;
+  readonly retryAtMs: number;
+  /** Undefined after the first attempt, which is not reported. */
+  readonly error: string | undefined;
+}
+
 export class BackupController {
   readonly #platform: Platform;
   readonly records: RecordWriter;
@@ -54,7 +62,7 @@ export class BackupController {
   readonly #timer: Timer;
   readonly #unsubscribe: () => void;
   #open: { readonly key: string; readonly session: Session; readonly guard: DirectoryGuard } | undefined;
-  #failed: { readonly key: string; readonly retryAtMs: number; readonly error: string } | undefined;
+  #failed: Failed | undefined;
   #policy: { readonly revision: number; readonly schedule: SnapshotSchedule | undefined } | undefined;
   #sharing: { readonly key: string; readonly isShared: boolean } | undefined;
   /** The key of a session that a compaction has overtaken, until the next one is open. */
@@ -176,10 +184,12 @@ export class BackupController {
     if (leads(store)) return wanted;
     if (!isContinuous) return undefined;
     const leader = store.leader() ?? "";
-    // The leader's first snapshot proves that its marker is there, if the directory is shared.
+    // A new leader wrote its marker as a follower. Under a new policy, its first snapshot proves that the marker is there.
     const key = `${wanted.key}/${leader}/${store.read(lastSnapshotKey)?.modRevision}`;
-    if (this.#sharing?.key !== key || this.isFailing)
+    if (this.#sharing?.key !== key || this.isFailing) {
+      await directory.mark(store.storeId).catch(() => undefined); // A session reports the error.
       this.#sharing = { key, isShared: await directory.isSharedWith(leader, store.storeId) };
+    }
     return this.#sharing.isShared ? undefined : wanted;
   }
 
@@ -215,7 +225,7 @@ export class BackupController {
   }
 
   async #openSession({ key, schedule, policyRevision, history }: Wanted): Promise<void> {
-    const { store, installation, clock } = this.#options;
+    const { store, installation, clock, logger } = this.#options;
     const { directory, guard } = this.#directory(schedule, history.id);
     const continuous = continuousTargets(schedule, installation?.isServer === true);
     try {
@@ -247,7 +257,12 @@ export class BackupController {
     } catch (error) {
       // Neither is a failure of the directory. The next tick continues.
       if (this.#histories.hasEnded || error instanceof QuorumError) return;
-      const isNew = this.#failed?.error !== messageOf(error);
+      // A report replaces the record of the last snapshot, which makes another one due. One failure is not worth that.
+      if (this.#failed === undefined) {
+        this.#failed = { key, retryAtMs: 0, error: undefined };
+        return logger.info({ error: messageOf(error), directory: directory.path }, "backups did not start; retrying");
+      }
+      const isNew = this.#failed.error !== messageOf(error);
       this.#failed = { key, retryAtMs: clock.monotonicMs() + reopenMs, error: messageOf(error) };
       this.#reportFailure(schedule, directory.path, isNew);
     }

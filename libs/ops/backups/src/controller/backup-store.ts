@@ -13,11 +13,16 @@ export interface BackupStore {
   readonly scratchDir: string;
   revision(): number;
   liveBytes(): number;
-  /** The name of the leading member, once this member has applied everything that earlier leaders committed. */
+  /**
+   * The name of the leading member, once this member has applied everything that earlier leaders committed.
+   * A leader that was paused names itself until it hears of its successor, at the latest in `readBarrier`.
+   */
   leader(): string | undefined;
   voters(): readonly string[];
   /** @returns a function that unsubscribes */
   onLeaderChange(handler: () => void): () => void;
+  /** Waits until this member has applied every change that was committed before the call. @throws without a quorum */
+  readBarrier(): Promise<void>;
   /** This member's applied state, without waiting. */
   read(key: string): { readonly value: Uint8Array; readonly modRevision: number } | undefined;
   /** @param unchanged the modification revision of each key, 0 if absent. @returns false if one of them differs */

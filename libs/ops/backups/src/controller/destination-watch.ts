@@ -2,7 +2,14 @@
 // Other histories are left alone: `OtherHistories` observes them, and `Announcer` tells them of this one.
 import { BackupError } from "@triarch/backup-io";
 import { Catalog, stateOf, tipSegment, type Segment, type Snapshot, type StoredFile } from "../catalog/catalog.ts";
-import { backupKeys, decodeLast, lastSnapshotKey, type ArchivedState, type GapRecord } from "../policy/records.ts";
+import {
+  backupKeys,
+  decodeLast,
+  lastSnapshotKey,
+  type ArchivedState,
+  type GapRecord,
+  type PublishRecord,
+} from "../policy/records.ts";
 import { Announcer } from "./announcer.ts";
 import { leads } from "./backup-store.ts";
 import type { Destination } from "./destination.ts";
@@ -44,10 +51,10 @@ export class DestinationWatch {
     if (lineage === undefined || (snapshot ?? segment) === undefined) return "ancestor";
     await lineage.catchUp();
     const ofSnapshot = snapshot && (await this.#check(lineage, snapshot));
-    // Without a digest, the only evidence is the store's own record of its last snapshot.
+    // Without a digest, the only evidence is the store's own record of its snapshots.
     const last = decodeLast(store.read(lastSnapshotKey)?.value);
     const recorded = last?.series === series ? last.revision : undefined;
-    if (!this.#context.continuous.directory && snapshot !== undefined && snapshot.revision > (recorded ?? Infinity))
+    if (snapshot !== undefined && snapshot.revision > (recorded ?? Infinity) && this.#isUnaccounted(snapshot))
       this.end({ cause: "unproven", detail: `the store has no record of ${this.#locationOf(snapshot)}` });
     return segment === undefined ? (ofSnapshot ?? "unknown") : this.#check(lineage, segment);
   }
@@ -121,12 +128,21 @@ export class DestinationWatch {
     if ((snapshot ?? segment ?? notice) !== undefined) {
       await lineage.catchUp();
       for (const file of [snapshot, segment]) if (file !== undefined) await this.#check(lineage, file);
-      // Only a leader writes these, so their writer is a clone.
-      const foreign = notice ?? (isNewest && !this.#context.continuous.directory ? snapshot : undefined);
+      // Only a leader writes these, so unless that was a former one, their writer is a clone.
+      const foreign =
+        (notice === undefined || this.#announcer.excuse(notice.number) ? undefined : notice) ??
+        (snapshot !== undefined && isNewest && this.#isUnaccounted(snapshot) ? snapshot : undefined);
       if (foreign !== undefined && leads(store))
         this.end({ cause: "diverged", detail: `a copy of this cluster has written ${this.#locationOf(foreign)}` });
     }
     this.#unchecked = new Catalog();
+  }
+
+  /** Whether a snapshot has neither a digest nor a member's record that it is about to appear. */
+  #isUnaccounted({ name }: Snapshot): boolean {
+    const { continuous, store, records } = this.#context;
+    const isOf = (member: string): boolean => records.get<PublishRecord>(backupKeys.publish(member))?.name === name;
+    return !continuous.directory && !store.voters().some(isOf);
   }
 
   #locationOf({ name }: StoredFile): string {

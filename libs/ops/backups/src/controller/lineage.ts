@@ -41,8 +41,7 @@ export class Lineage {
 
   /** Waits until this member has applied every committed change. @throws QuorumError */
   async catchUp(): Promise<void> {
-    // A transaction without operations is a linearizable read.
-    await this.#options.store.write(new Map(), new Map()).catch((cause: unknown) => {
+    await this.#options.store.readBarrier().catch((cause: unknown) => {
       throw new QuorumError(`the backups cannot be compared with the store: ${messageOf(cause)}`, { cause });
     });
   }

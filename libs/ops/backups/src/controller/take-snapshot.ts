@@ -5,7 +5,9 @@ import { cipherOf, writeChunks } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
 import { snapshotName } from "../catalog/names.ts";
 import { digestOf } from "../format/change-sum.ts";
+import { backupKeys, encodeRecord, type PublishRecord } from "../policy/records.ts";
 import { requireFreeSpace } from "../storage/backup-directory.ts";
+import { leads } from "./backup-store.ts";
 import { bundleOf, type SeriesContext } from "./series.ts";
 
 export interface TakenSnapshot {
@@ -51,10 +53,28 @@ export async function takeSnapshot(
     const sum = revision === startRevision ? await summing : await lineage?.sumAt(revision);
     const name = snapshotName({ atMs, revision, series, digest: sum && digestOf(sum) }, { compress, cipher });
     await platform.files.rm(scratchDir, { recursive: true, force: true });
+    if (lineage !== undefined && !continuous.directory) await recordName(context, name);
     await directory.publishSnapshot(output, name, sizeBytes);
     return { name, revision, sizeBytes, hash };
   } finally {
     await platform.files.rm(scratchDir, { recursive: true, force: true });
     await platform.files.rm(output, { force: true });
+  }
+}
+
+/**
+ * A snapshot without a digest cannot prove its origin. If this member is paused or dies before it has recorded the
+ * result, the next leader knows the file by this record, and does not take it for a clone's.
+ * @throws if the name is not recorded and this member may have been replaced as the leader
+ */
+async function recordName({ store, records }: SeriesContext, name: string): Promise<void> {
+  const [key, record] = [backupKeys.publish(store.member), { name } satisfies PublishRecord];
+  try {
+    await store.write(new Map([[key, encodeRecord(record)]]), new Map());
+  } catch (error) {
+    // A full store rejects the write, and needs its snapshot all the more.
+    await store.readBarrier();
+    if (!leads(store)) throw error;
+    records.set(key, record);
   }
 }

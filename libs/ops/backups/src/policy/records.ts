@@ -22,7 +22,13 @@ export const backupKeys = {
   mount: (member: string, directory: string): string => `${backupKeyPrefix}mounts/${member}${directory}`,
   check: (member: string): string => `${backupKeyPrefix}checks/${member}`,
   directory: (member: string): string => `${backupKeyPrefix}directories/${member}`,
+  publish: (member: string): string => `${backupKeyPrefix}publishes/${member}`,
 } as const;
+
+/** The last snapshot without a digest that a member has set out to publish. */
+export interface PublishRecord {
+  readonly name: string;
+}
 
 export interface LastSnapshot {
   readonly atMs: number;

@@ -83,6 +83,8 @@ export class BackupDirectory {
   /** Leaves a marker by which the other members recognise that they share this directory. */
   async mark(storeId: string): Promise<void> {
     await this.prepare(changesFolder);
+    // Another member would find it empty while it is being rewritten.
+    if (await this.isSharedWith(this.#member, storeId)) return;
     await this.#platform.files.writeFile(this.#markerOf(this.#member), storeId, { mode: 0o600 });
   }
 
@@ -127,13 +129,13 @@ export class BackupDirectory {
     await this.#replaceCheckpoint(path);
   }
 
-  /** Turns the checkpoints of this cluster's earlier runs into segments. */
+  /** Turns the checkpoints of this cluster's earlier runs into segments. Another member may do so at the same time. */
   async adoptCheckpoints(isOwn: (series: string) => boolean): Promise<void> {
     const folder = join(this.path, changesFolder);
     for (const entry of await namesIn(this.#platform, folder)) {
       const segment = parseSegmentName(changesFolder + entry.slice(checkpointPrefix.length));
       if (entry.startsWith(checkpointPrefix) && segment !== undefined && isOwn(segment.series))
-        await this.#platform.files.rename(join(folder, entry), join(this.path, segment.name));
+        await this.#platform.files.rename(join(folder, entry), join(this.path, segment.name)).catch(ignoreMissing);
     }
   }
 

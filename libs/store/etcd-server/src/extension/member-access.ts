@@ -37,6 +37,7 @@ export function memberAccessOf(platform: Platform, parts: MemberParts): MemberAc
     },
     voters: () => state.membership.list().flatMap((member) => (member.isLearner ? [] : [member.name])),
     onLeaderChange: (handler) => followLeader(parts, handler),
+    readBarrier: async () => void (await server.readBarrier()),
     read: (key) => state.mvcc.range({ key: utf8(key), rangeEnd: emptyBytes }).kvs[0],
     write: async (values, unchanged) => {
       const compare = [...unchanged].map(([key, modRevision]) => ({
