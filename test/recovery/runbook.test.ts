@@ -199,7 +199,11 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     );
     for (const path of Object.values(files)) await s5.copyTo(path, imported);
     const values = { ...files, PODS: "10.244.0.0/16", ADDRESS: imported.address };
-    await runbook.steps(imported, "Import a Kubernetes cluster", restoreAndStart, values);
+    const follow = () => runbook.steps(imported, "Import a Kubernetes cluster", restoreAndStart, values);
+    await t.rejects(follow(), /still has a quorum/, "the snapshot is of a triarch cluster that runs");
+    const original = [s5.address, s1.address, virtualIp];
+    for (const address of original) await imported.run(`ip route add unreachable ${address}`);
+    await follow();
     await compareSeparate(t, imported);
   });
 

@@ -54,7 +54,6 @@ t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, as
     await host.triarch("snapshot", "restore", bundle, "--key-file", key, "--advertise-address", host.address, ...flags);
     return specOf(host);
   };
-  t.has(await restore(rebuilt), { clusterId: before.clusterId, incarnation: { number: 9e12 + 2 } });
   const copied = await restore(copy, "--copy");
   t.not(copied.clusterId, before.clusterId);
   t.same([copied.incarnation?.clusterId, copied.formerServers], [copied.clusterId, []]);
@@ -62,6 +61,8 @@ t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, as
   // The other server's disk is reverted, and one of two voters is no quorum to rejoin.
   await second.stop();
   await second.run("cp", "-a", "data", "image");
+  const rebuild = { clusterId: before.clusterId, incarnation: { number: 9e12 + 2 } };
+  t.has(await restore(rebuilt), rebuild, "a survivor without a quorum does not prevent a rebuild");
   await second.start("server");
   await first.kubectl("create", "configmap", "after-the-image");
   await second.stop();

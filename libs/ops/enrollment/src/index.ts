@@ -7,6 +7,7 @@ export {
 } from "./enrolled-keys.ts";
 export { requireFreeIdentity, type HostIdentity } from "./host-identity.ts";
 export { hashSecret, HostRegistry, recordOf, recordSecret, type Versioned } from "./host-registry.ts";
+export { findLivingServer } from "./original-cluster.ts";
 export {
   formatJoinToken,
   joinGroup,

@@ -16,6 +16,9 @@ export interface ClusterInfo {
   readonly nowMs: number;
   /** From where the request has come. 0.5.0 does not send it. */
   readonly clientAddress?: string | undefined;
+  /** 0.6.0 sends neither. `isServing`: its member has been started. */
+  readonly clusterId?: string | undefined;
+  readonly isServing?: boolean | undefined;
   /** Empty unless this server has just read the list from a quorum. */
   readonly servers: readonly ServerEndpoint[];
 }

@@ -74,6 +74,7 @@ export {
   writeHostSpec,
   type HostPaths,
   type HostSpec,
+  type OriginalCluster,
 } from "./specs/host-spec.ts";
 export { observeStore, setStoreAside, writeStoreTag } from "./specs/store-directory.ts";
 export { membershipOf, memberStateOf, noMemberState, storedSettings } from "./specs/stored-state.ts";

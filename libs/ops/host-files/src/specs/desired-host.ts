@@ -55,7 +55,14 @@ export function withHostChange(spec: HostSpec, change: HostChange): HostSpec {
   const store = membership.kind === "member" ? storeIdentityOf(next, membership) : undefined;
   // A voter's data must be kept, so its join is no longer rolled back.
   const isVoter = membership.kind === "member" && !membership.isLearner;
-  return { ...next, ...memberStateOf(membership), store, joining: isVoter ? undefined : next.joining };
+  // The first change of a restored member records that it has started.
+  return {
+    ...next,
+    ...memberStateOf(membership),
+    store,
+    joining: isVoter ? undefined : next.joining,
+    original: undefined,
+  };
 }
 
 /** The settings that named the old address follow it. */

@@ -45,6 +45,18 @@ const podPidsMax = 4_096;
 
 export const newHostDefaults: HostDefaults = { podPidsMax };
 
+/** The cluster that a backup is of. */
+export interface OriginalCluster {
+  /** Of its servers and its virtual IP. */
+  readonly apiUrls: readonly string[];
+  /** A plain snapshot does not name it. */
+  readonly clusterId?: string | undefined;
+  /** The CAs that it is known to have had. */
+  readonly caPem: string;
+  /** The URL at which a start of the restored server has found it with a quorum. */
+  readonly respondedAt?: string | undefined;
+}
+
 /** The content of host.json. */
 export interface HostSpec extends MemberState, SettingsState {
   readonly formatVersion: 1;
@@ -76,6 +88,8 @@ export interface HostSpec extends MemberState, SettingsState {
   /** Absent for the first one. */
   readonly incarnation?: Incarnation | undefined;
   readonly formerServers?: readonly ServerEndpoint[] | undefined;
+  /** From a restore until the restored member has started, which it does not while this cluster runs. */
+  readonly original?: OriginalCluster | undefined;
 }
 
 /** kube-proxy keeps the host's WireGuard key there. */
@@ -145,5 +159,12 @@ export function asFirstServer(
   const own = ownEndpoint(spec);
   const members = [{ name: own.name, peerUrl: own.peerUrl, clientUrl: own.etcdUrl }];
   const member = { ...noMemberState, storeState: origin === "new" ? origin : undefined };
-  return { ...spec, ...member, servers: [own], store: { clusterToken, members }, joining: undefined };
+  return {
+    ...spec,
+    ...member,
+    servers: [own],
+    store: { clusterToken, members },
+    joining: undefined,
+    original: undefined,
+  };
 }

@@ -123,6 +123,8 @@ export class PortRoutes {
         .authorities.ca?.successions,
       nowMs: this.#options.host.platform.clock.nowMs(),
       clientAddress: request.socket.remoteAddress,
+      clusterId: this.#options.host.spec.clusterId,
+      isServing: report?.isServing,
       servers: report?.hasQuorum === true ? report.servers : [],
     };
   }

@@ -43,6 +43,7 @@ async function superviseHost(
   guard: HostGuard,
   { signal, logger, configFile }: HostContext,
 ): Promise<void> {
+  if (host.spec.original !== undefined) await (await import("./first-start.ts")).requireOriginalStopped(host, signal);
   (await glibcAllocator())?.fixThresholds();
   manageThreadMemory();
   const installation = new SelfRestart(host.platform, {

@@ -10,7 +10,7 @@ import { recordedPolicy } from "../source/recovery-files.ts";
 import type { RowEditor } from "../rows/row-edits.ts";
 import type { OpenContext } from "../source/snapshot-file.ts";
 import type { OpenSnapshot, SourceOptions } from "../source/source.ts";
-import { keepAccess } from "./keep-access.ts";
+import { keepAccess, serverAddresses } from "./keep-access.ts";
 import { keepPolicy, policyFromArchive } from "./keep-policy.ts";
 import { newestOf, readArchiveEnd, readOwnBackups, type OldStore } from "./present-state.ts";
 
@@ -27,7 +27,7 @@ export async function presentEditors(
   { directory, oldStore, snapshot, keyring, ownConfiguration }: RestoreFacts,
   options: SourceOptions & { readonly schedule?: boolean },
   context: OpenContext,
-): Promise<RowEditor[]> {
+): Promise<{ readonly editors: readonly RowEditor[]; readonly presentServers: readonly string[] }> {
   const { archive, attachments, recovery } = snapshot;
   const spec = directory.kind === "empty" ? undefined : directory.spec;
   const clusterId = readManifest(attachments)?.clusterId ?? spec?.clusterId;
@@ -52,9 +52,10 @@ export async function presentEditors(
   const present = end ?? own ?? (backedUp !== undefined && backedUp.revision >= revision ? backedUp : undefined);
 
   const ownLedger = isInPlace ? await readLedger(directory.paths.pki, 0, { platform }).catch(() => []) : [];
-  return [
+  const editors = [
     keepPolicy({ found, isWanted: options.schedule !== false, continuesCluster: clusterId !== undefined }),
     keepAccess(present?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
     withdrawDirectoryRequests,
   ];
+  return { editors, presentServers: serverAddresses(present?.access) };
 }

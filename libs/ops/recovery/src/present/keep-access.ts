@@ -63,6 +63,14 @@ export function accessIn(rows: EditableRows): Access {
   return { hosts, unreadable, tokens: new Set(rows.keys(tokenPrefix)) };
 }
 
+/** Of the servers that have joined. The first server has no record. */
+export function serverAddresses(access: Access | undefined): string[] {
+  const hosts = [...(access?.hosts.values() ?? [])];
+  return hosts
+    .filter(({ record, isRemoved }) => record.role === "server" && !isRemoved)
+    .map(({ record }) => record.address);
+}
+
 /** @param present undefined if no state after the snapshot's is known */
 export function keepAccess(present: Access | undefined, ledger: readonly LedgerEntry[]): RowEditor {
   const edit = (rows: EditableRows): string[] => {

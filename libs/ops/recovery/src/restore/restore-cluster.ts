@@ -27,6 +27,7 @@ import { installStores, stageStores } from "../stores/install.ts";
 import { joiningTarget, requireSharedKeys, serverToJoin, type FirstServerOptions } from "./joining-server.ts";
 import { memberWithQuorum } from "../stores/live-members.ts";
 import { nodeNameWarning, type NewNodes } from "./old-node-names.ts";
+import { originalCluster, requireOriginalStopped, SnapshotServers } from "./original-cluster.ts";
 import { presentEditors } from "../present/editors.ts";
 import { readOldStore, type OldStore } from "../present/present-state.ts";
 import { withWorkerOf } from "./rebuilt-worker.ts";
@@ -35,7 +36,7 @@ import { EditingReview } from "../rows/row-edits.ts";
 import { workersFor } from "../validation/row-validator.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/source.ts";
 import { withStoreMembers } from "../stores/store-servers.ts";
-import { localTarget, nextSteps, serverTarget, type Target } from "../stores/target.ts";
+import { localTarget, nextSteps, serverTarget, withOriginal, type Target } from "../stores/target.ts";
 import { validateBundle, type BundleChecks } from "./validate-bundle.ts";
 import { openWorkspace } from "../stores/workspace.ts";
 
@@ -111,9 +112,10 @@ export async function restoreCluster(
   }
   const encryption = await encryptionConfiguration(platform, ownConfiguration, attachments, current, keyring);
   const facts = { directory, oldStore, snapshot, keyring, ownConfiguration };
-  const editors =
+  const inSnapshot = new SnapshotServers();
+  const { editors, presentServers } =
     options.copy === true
-      ? copyEditors
+      ? { editors: copyEditors, presentServers: [] }
       : await presentEditors(
           platform,
           facts,
@@ -129,7 +131,7 @@ export async function restoreCluster(
     dropUnreadable: options.dropUnreadable === true,
     omit: [...electionLeases, witnessRoster],
   });
-  const editing = new EditingReview(review, editors, encryption, move?.rows);
+  const editing = new EditingReview(review, [...editors, inSnapshot], encryption, move?.rows);
   await progress.step(
     "Validating and writing rows",
     (step) => {
@@ -142,9 +144,18 @@ export async function restoreCluster(
     (result) => `${result.rows} rows, revision ${result.snapshotRevision} continues at ${result.revision}`,
   );
   for (const warning of review.warnings) progress.note(warning);
+  // As late as possible, because writing a large store takes minutes.
+  const original =
+    options.copy === true
+      ? undefined
+      : await originalCluster(platform, { directory, attachments, inSnapshot, presentServers });
+  if (original !== undefined)
+    await progress.step("Confirming that the original is stopped", () =>
+      requireOriginalStopped(original, { platform, signal }),
+    );
   signal?.throwIfAborted();
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
-  const kept = await installStores(platform, workspace, target, {
+  const kept = await installStores(platform, workspace, withOriginal(target, original), {
     operation: "restore",
     settings: fromRows,
     files,

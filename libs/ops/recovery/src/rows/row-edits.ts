@@ -34,10 +34,16 @@ export class EditableRows {
   /** Leaves out those that cannot be decoded. */
   *objects(prefix: string): Generator<[key: string, object: JsonObject]> {
     for (const key of this.keys(prefix)) {
-      const [resource, value] = [resourceOfKey(key), this.#values.get(key)];
-      const object = resource && value && this.#decoder.tryDecode(resource, key, value);
-      if (typeof object === "object") yield [key, object];
+      const object = this.object(key);
+      if (object !== undefined) yield [key, object];
     }
+  }
+
+  /** @returns undefined also if it cannot be decoded */
+  object(key: string): JsonObject | undefined {
+    const [resource, value] = [resourceOfKey(key), this.#values.get(key)];
+    const object = resource && value && this.#decoder.tryDecode(resource, key, value);
+    return typeof object === "object" ? object : undefined;
   }
 
   omit(key: string): void {

@@ -12,6 +12,7 @@ import {
   type ClusterSpec,
   type HostSpec,
   type MasterSpec,
+  type OriginalCluster,
 } from "@triarch/host-files/internal";
 import { storeOwner } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
@@ -66,6 +67,13 @@ export function serverTarget(platform: Platform, server: Omit<HostSpec, "servers
     description: { file: "host.json", spec: { ...spec, storeState: "tagged" } },
     startCommand: "server",
   };
+}
+
+/** Makes a server look for the original again at its first start. A local cluster has another id than any original, and no address of it. */
+export function withOriginal(target: Target, original: OriginalCluster | undefined): Target {
+  const { description } = target;
+  if (description === undefined || !("role" in description.spec)) return target;
+  return { ...target, description: { ...description, spec: { ...description.spec, original } } };
 }
 
 /** A single member whose identity is configured elsewhere. It has no peers to fence out. */

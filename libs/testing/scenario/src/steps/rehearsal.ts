@@ -1,7 +1,8 @@
-// The runbook's rebuild at a second site, without `--copy`, while the original keeps running. It is then thrown away.
+// The runbook's rebuild at a second site, without `--copy`, while the original keeps running. It is rejected until
+// the second site no longer reaches the original's servers, and is thrown away in the end.
 import { awaitClaim, fetchBackups } from "../site/backups.ts";
-import type { Host } from "../site/host.ts";
-import { expect } from "../violation.ts";
+import { lastLines, ports, type Host } from "../site/host.ts";
+import { demand, expect } from "../violation.ts";
 import { accident } from "./step-kind.ts";
 
 /** The manual's minute. */
@@ -22,13 +23,9 @@ export const rehearsal = {
       const second = await site.newHost("rehearsal", "server");
       try {
         const identity = [`--name=${second.name}`, `--advertise-address=${second.machine.address}`];
-        await second.triarch(
-          "snapshot",
-          "restore",
-          ...(await fetchBackups(site, second, claim)),
-          "--latest",
-          ...identity,
-        );
+        const restore = ["snapshot", "restore", ...(await fetchBackups(site, second, claim)), "--latest", ...identity];
+        if (others.length === 0 && site.topology.version !== "released") await checkRefused(second, restore);
+        await whileCutOff(second, () => second.triarch(...restore));
         await dropSiteSettings(second);
         await second.start("--runtime=hollow");
         await second.triarch("snapshot", "schedule", `--keep=${keep}`, "--every=30s");
@@ -42,10 +39,27 @@ export const rehearsal = {
   }),
 };
 
+async function checkRefused(host: Host, restore: readonly string[]): Promise<void> {
+  const { exitCode, output } = await host.attempt(restore);
+  const isRefused = exitCode === 1 && output.includes("still has a quorum");
+  demand(isRefused, "one cluster", `a restore beside the original is not refused: ${lastLines(output)}`);
+}
+
+async function whileCutOff(host: Host, work: () => Promise<unknown>): Promise<void> {
+  await using filters = new AsyncDisposableStack();
+  for (const port of [ports.api, ports.api + 1])
+    filters.defer(await host.inject({ kind: "filtered-port", port, direction: "out" }));
+  await work();
+}
+
+/** The filters would also keep the server from its own ports, so its start is not told where the original is. */
 async function dropSiteSettings({ machine }: Host): Promise<void> {
   const spec = JSON.parse(await machine.read("data/host.json")) as { readonly settings: object };
   const settings = Object.entries(spec.settings).filter(([name]) => !siteSettings.includes(name));
-  await machine.write("data/host.json", JSON.stringify({ ...spec, settings: Object.fromEntries(settings) }));
+  await machine.write(
+    "data/host.json",
+    JSON.stringify({ ...spec, original: undefined, settings: Object.fromEntries(settings) }),
+  );
 }
 
 async function reportsOther(host: Host): Promise<void> {
