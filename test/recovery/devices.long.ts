@@ -123,6 +123,7 @@ t.test(
       "2",
     ]);
     await copy.up(["--no-example"]);
+    await copy.mustKubectl(["label", "namespace", "default", "triarch.dev/held-"]);
     t.same(await list<ResourceSlice>(copy, "resourceslices"), [], "the copy does not know the original's devices");
     await settled(copy, 0);
     await publishDevice(copy, second);

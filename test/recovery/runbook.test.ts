@@ -176,7 +176,6 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     await other.kubectl("create", "configmap", "separate");
     t.same(await configMaps(s5), ["early", "late", "latest"], "its writes do not reach the original");
     t.notMatch(await other.run("ip address"), virtualIp);
-    await site.compareAccess(t, other);
     await site.compare(t, [s5, s1]);
     await other.machine.cutPower();
   };
@@ -187,6 +186,12 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     const copy = await lab.addHost("copy", "192.0.2.16");
     await fetchOffSite(copy);
     await runbook.steps(copy, "Make a test copy", restoreAndStart, { ...offSite, ADDRESS: copy.address });
+    const passwords = ["get", "secrets", "-A", "-l", "runbook", "-o", "jsonpath={..password}"];
+    t.equal(await copy.kubectl(...passwords), await s5.kubectl(...passwords), "the copy reads the Secrets");
+    const onOriginal = ["--server", s5.url, "--insecure-skip-tls-verify", ...passwords];
+    await t.rejects(copy.kubectl(...onOriginal), /must be logged in/, "its kubeconfig does not open the original");
+    await runbook.steps(copy, "Make a test copy", ["NAMESPACE="], { NAMESPACE: a1.name });
+    t.equal(await copy.kubectl("get", "namespaces", "-l", "!triarch.dev/held", "-o", "name"), `namespace/${a1.name}`);
     await compareSeparate(t, copy);
   });
 
@@ -204,6 +209,7 @@ t.test("the runbook", { timeout, skip }, async (t) => {
     const original = [s5.address, s1.address, virtualIp];
     for (const address of original) await imported.run(`ip route add unreachable ${address}`);
     await follow();
+    await site.compareAccess(t, imported);
     await compareSeparate(t, imported);
   });
 

@@ -92,7 +92,7 @@ function registerRestore(platform: Platform, snapshot: Command): void {
     new Option("--no-schedule", "omit the backup policy"),
     new Option(
       "--copy",
-      "create a separate cluster that has no virtual IP, pools or schedules, and leaves the original alone",
+      "create a separate cluster with new CAs and held namespaces, and without the virtual IP, pools or schedules",
     ),
   ];
   for (const option of wholeCluster) command.addOption(option.conflicts("namespace"));

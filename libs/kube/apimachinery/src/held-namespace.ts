@@ -1,4 +1,4 @@
-/** No pod gets a node in a namespace with this label. A copy of a cluster that is moving here has it on all of them. */
+/** No pod gets a node in a namespace with this label. A test copy of a cluster has it on all of them. */
 export const heldNamespaceLabel = "triarch.dev/held";
 
 export function heldNamespaceMessage(namespace: string): string {

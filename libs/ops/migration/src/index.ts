@@ -9,6 +9,7 @@ export { k3sFlagsReference } from "./configuration/k3s-reference.ts";
 export { k3sOutcomes } from "./configuration/k3s-flags.ts";
 export { kubeadmOutcomes } from "./configuration/kubeadm.ts";
 export { noEquivalent, note, type Outcome, set, type SettingOutcome, settingsOf } from "./configuration/outcomes.ts";
+export { unscheduledPod } from "./move/adaptations.ts";
 export { type Component, components } from "./move/components.ts";
 export { describeMove } from "./move/describe-move.ts";
 export { type MoveChange, planMove } from "./move/plan-move.ts";

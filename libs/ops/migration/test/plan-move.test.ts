@@ -23,8 +23,8 @@ const ofHelm = { labels: { "app.kubernetes.io/managed-by": "Helm" } };
 
 const actionOn = (source: SourceObject) => planMove([source])[0]?.action;
 
-function adapted(source: SourceObject, options = {}) {
-  const [change] = planMove([source], options);
+function adapted(source: SourceObject) {
+  const [change] = planMove([source]);
   if (change?.action !== "adapt") throw new Error(`${labelOf(source)} is not adapted`);
   const next: JsonObject = structuredClone(change.object);
   return { metadata: objectAt(next, "metadata"), spec: objectAt(next, "spec"), status: objectAt(next, "status") };
@@ -123,16 +123,14 @@ t.test("claims lose the old machines' devices", async (t) => {
   t.equal(actionOn(object(label, {}, { status: {} })), undefined);
 });
 
-t.test("pods start again, and in a copy none has a node", async (t) => {
+t.test("pods start again", async (t) => {
   const running = { spec: { nodeName: "n1" }, status: { phase: "Running", podIP: "10.42.0.5" } };
   const pinned = object("v1 Pod a/p", { managedFields: [{ fieldsV1: { "f:spec": { "f:nodeName": {} } } }] }, running);
   const { spec, status } = adapted(object("v1 Pod a/p", {}, running));
   t.strictSame([spec, status], [{}, { phase: "Pending" }]);
   t.strictSame(adapted(pinned).spec, { nodeName: "n1" });
-  t.strictSame(adapted(pinned, { isCopy: true }).spec, { nodeSelector: { "kubernetes.io/hostname": "n1" } });
   t.equal(actionOn(object("v1 Pod a/p", {}, { ...running, status: { phase: "Succeeded" } })), undefined);
   t.equal(actionOn(object("v1 Pod a/p", { deletionTimestamp: "2027-01-01T00:00:00Z" }, running)), "finishDeletion");
-  t.match(adapted(object("v1 Namespace a"), { isCopy: true }).metadata?.["labels"], { "triarch.dev/held": "true" });
   t.equal(actionOn(object("v1 Namespace a")), undefined);
 });
 

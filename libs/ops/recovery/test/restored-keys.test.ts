@@ -7,6 +7,7 @@ import {
   clusterPaths,
   newClusterSpec,
   newSecretsKey,
+  rootCredentials,
   secretsKeysIn,
   secretsKeysText,
   writeKeyring,
@@ -102,4 +103,17 @@ t.test("a user's configuration decides for its resources, and managed keys still
     t.match(prefixOf(own(resource)), `k8s:enc:secretbox:v1:${name}:`, resource);
     t.equal(utf8Text(secrets(own(resource)).fromStorage("key", stored).value), "{}", resource);
   }
+});
+
+t.test("a copy keeps only the keys of Secrets", async (t) => {
+  const paths = clusterPaths(t.testdir({ pki: { "ca.key": "", "admin.crt": "", "sa.key": "" } }));
+  const recovery = { version: 1, recipient: `age1${"q".repeat(58)}`, isExported: true };
+  const rotation = { id: "1", keys: ["ca"], phase: "trust" } as const;
+  const bundle = bundleOf(spec.clusterId, { ...keyringOf(3, first), recovery, rotation });
+  for (const path of rootCredentials) bundle.set(path, utf8("original"));
+  const directory = { kind: "local", paths, spec } as const;
+  const { files, remove } = await restoredKeys(systemPlatform, directory, bundle, { copy: true });
+  t.same([...files.keys()], ["pki/keyring.json"]);
+  t.strictSame(JSON.parse(String(files.get("pki/keyring.json"))), keyringOf(3, first));
+  t.same(remove.toSorted(), ["pki/admin.crt", "pki/ca.key", "pki/sa.key"], "also in the original's own directory");
 });

@@ -1,14 +1,18 @@
 // What a restore takes from the present, and what a copy leaves out.
 import t from "tap";
+import type { JsonObject } from "@triarch/apimachinery";
 import { backupKeys, lastSnapshotKey, snapshotScheduleKey } from "@triarch/backups";
 import { decodeHostRecord, encodeHostRecord, type HostRecord } from "@triarch/auth/internal";
 import { utf8, utf8Text } from "@triarch/base";
-import { emptyKeyring } from "@triarch/host-plan";
-import { keyringOfCopy, settingsOfCopy } from "../src/copy/copy-configuration.ts";
+import { settingsOfCopy } from "../src/copy/copy-configuration.ts";
 import { copyEditors } from "../src/copy/copy-rows.ts";
 import { withdrawDirectoryRequests } from "../src/rows/directory-requests.ts";
 import { accessIn, keepAccess } from "../src/present/keep-access.ts";
 import { keepPolicy, policyFromArchive } from "../src/present/keep-policy.ts";
+import { withCurrentEndpoints } from "../src/namespace/endpoints.ts";
+import type { SavedObject } from "../src/namespace/plan.ts";
+import { endpointsIn, withdrawEndpoints } from "../src/rows/pod-endpoints.ts";
+import { resourceOfKey } from "../src/rows/stored-objects.ts";
 import { EditableRows, EditingReview, type RowEditor } from "../src/rows/row-edits.ts";
 
 type Rows = Record<string, Record<string, unknown>>;
@@ -99,15 +103,81 @@ t.test("a copy has nothing that leads to the original", async (t) => {
     settings: { timing: "fast" },
     leftOut: [`the setting virtual-ip (${original})`],
   });
-  const pair = (keyPem: string) => ({ certificatePem: "", keyPem });
-  const keyring = keyringOfCopy({
-    ...emptyKeyring,
-    rotation: { id: original, keys: ["ca"], phase: "trust" },
-    authorities: { ca: { issuer: pair("current"), next: pair(original), alsoTrusted: [], successions: [] } },
-    recovery: { version: 1, recipient: original, identity: original, isExported: false },
-  });
-  t.notMatch(JSON.stringify(keyring), original);
-  t.equal(keyring.authorities.ca?.issuer.keyPem, "current");
+});
+
+const pod = (name: string, address: string, metadata: object = {}): Rows => ({
+  [`/registry/pods/shop/${name}`]: core("Pod", name, {
+    metadata: { name, uid: name, ...metadata },
+    spec: { nodeName: "a1" },
+    status: { phase: "Running", podIP: address, podIPs: [{ ip: address }] },
+  }),
+});
+const [sliceKey, endpointsKey] = ["/registry/endpointslices/shop/web", "/registry/services/endpoints/shop/web"];
+function service(addresses: Record<string, string>): Rows {
+  const entries = Object.entries(addresses).map(([name, ip]) => ({
+    ip,
+    ...(name !== "external" && { targetRef: { kind: "Pod", namespace: "shop", name, uid: name } }),
+  }));
+  const endpoints = entries.map(({ ip, ...rest }) => ({ addresses: [ip], ...rest }));
+  return {
+    [sliceKey]: { ...core("EndpointSlice", "web", { endpoints }), apiVersion: "discovery.k8s.io/v1" },
+    [endpointsKey]: core("Endpoints", "web", entries.length === 0 ? {} : { subsets: [{ addresses: entries }] }),
+  };
+}
+
+t.test("a copy starts no pod, and has none of the original's tokens", async (t) => {
+  const secret = (type: string) => core("Secret", "s", { type, data: { token: "b2xk" } });
+  const { rows } = await edited(
+    {
+      "/registry/namespaces/shop": core("Namespace", "shop"),
+      "/registry/secrets/shop/token": secret("kubernetes.io/service-account-token"),
+      "/registry/secrets/shop/other": secret("Opaque"),
+      ...pod("bound", "10.0.0.2"),
+      ...pod("pinned", "10.0.0.3", { managedFields: [{ fieldsV1: { "f:spec": { "f:nodeName": {} } } }] }),
+      ...service({ bound: "10.0.0.2" }),
+    },
+    ...copyEditors,
+  );
+  t.has(rows["/registry/namespaces/shop"], { metadata: { labels: { "triarch.dev/held": "true" } } });
+  const parts = (name: string) => ["spec", "status"].map((part) => rows[`/registry/pods/shop/${name}`]?.[part]);
+  t.strictSame(parts("bound"), [{}, { phase: "Pending" }]);
+  t.strictSame(parts("pinned"), [{ nodeSelector: { "kubernetes.io/hostname": "a1" } }, { phase: "Pending" }]);
+  t.strictSame(rows["/registry/secrets/shop/token"]?.["data"], {});
+  t.strictSame(rows["/registry/secrets/shop/other"], secret("Opaque"));
+  t.notMatch(JSON.stringify(rows), "10.0.0.");
+});
+
+t.test("a restored Service keeps only the addresses that its pods still have", async (t) => {
+  const external = "192.0.2.1";
+  const pods = { ...pod("kept", "10.0.0.2"), ...pod("deleted", "10.0.0.3"), ...pod("restarted", "10.0.0.4") };
+  const past = { ...pods, ...service({ kept: "10.0.0.2", deleted: "10.0.0.3", restarted: "10.0.0.4", external }) };
+  const now = service({ kept: "10.0.0.2", later: "10.0.0.3", restarted: "10.0.0.5" });
+  const { rows } = await edited(past, withdrawEndpoints(endpointsIn(new EditableRows(encoded(now), undefined))));
+  const withdrawn = (name: string): Rows => {
+    const key = `/registry/pods/shop/${name}`;
+    return { [key]: { ...pods[key], status: { phase: "Running" } } };
+  };
+  const expected = { ...withdrawn("deleted"), ...withdrawn("restarted"), ...service({ kept: "10.0.0.2", external }) };
+  t.strictSame(rows, { ...pods, ...expected });
+
+  const unknown = await edited(
+    { ...pod("kept", "10.0.0.2"), ...service({ kept: "10.0.0.2" }) },
+    withdrawEndpoints(undefined),
+  );
+  t.strictSame(unknown.rows, { ...withdrawn("kept"), ...service({}) }, "without a later state, none is known");
+});
+
+t.test("a namespace's own endpoints come back without the addresses that their pods have lost", async (t) => {
+  const saved = (rows: Rows) =>
+    Object.entries(rows).map(([key, object]) => ({ resource: resourceOfKey(key), object }) as SavedObject);
+  const live = { ...pod("kept", "10.0.0.2"), ...pod("restarted", "10.0.0.5") };
+  const get = async (_collection: string, name: string) =>
+    live[`/registry/pods/shop/${name}`] as JsonObject | undefined;
+  const before = saved(service({ kept: "10.0.0.2", deleted: "10.0.0.3", restarted: "10.0.0.4" }));
+  const lines: string[] = [];
+  const after = await withCurrentEndpoints({ get }, before, ({ outcome }) => lines.push(outcome));
+  t.strictSame(after, saved(service({ kept: "10.0.0.2" })));
+  t.match(lines, [/10.0.0.3, 10.0.0.4/, /10.0.0.3, 10.0.0.4/]);
 });
 
 t.test("a restore brings back no request for an empty directory", async (t) => {

@@ -1,7 +1,8 @@
 // The changes to objects that stay. Each changes a copy in place, and says what it did, or nothing if it does not apply.
 import {
   childOf,
-  heldNamespaceLabel,
+  deepCopy,
+  type JsonObject,
   type MutableObject,
   objectAt,
   type PersistentVolume,
@@ -9,12 +10,11 @@ import {
   textAt,
   typed,
 } from "@triarch/apimachinery";
-import { isCore, metadataOf, type SourceObject } from "../source-object.ts";
+import { isCore, metadataOf, sourceObject, type SourceObject } from "../source-object.ts";
 
 export interface MoveFacts {
   /** `NAMESPACE/NAME` of the Services that have their addresses from ServiceLB. */
   readonly balancedServices: ReadonlySet<string>;
-  readonly isCopy: boolean;
 }
 
 /** @returns what it changed, in words that hold for every object that it applies to */
@@ -39,21 +39,30 @@ const releaseNode: Adaptation = (source, next) => {
 };
 
 /** Its containers stay behind. It keeps its uid, so the tokens that are bound to it stay valid. */
-const restartPod: Adaptation = (source, next, { isCopy }) => {
+const restartPod = (source: SourceObject, next: MutableObject): string | undefined => {
   if (!isCore(source, "Pod")) return undefined;
   const { spec, status } = typed<Pod>(source.object);
   if (spec?.nodeName === undefined || status?.phase === "Succeeded" || status?.phase === "Failed") return undefined;
   next["status"] = { phase: "Pending", ...(status?.qosClass !== undefined && { qosClass: status.qosClass }) };
   const nextSpec = childOf(next, "spec");
   delete nextSpec["ephemeralContainers"];
-  if (namesItsNode(source)) {
-    if (!isCopy) return "starts again on the node that it names";
-    // A kubelet would start it in a held namespace too.
-    childOf(nextSpec, "nodeSelector")["kubernetes.io/hostname"] = spec.nodeName;
-  }
+  if (namesItsNode(source)) return "starts again on the node that it names";
   delete nextSpec["nodeName"];
   return "is scheduled again";
 };
+
+/**
+ * The pod as it waits for the scheduler. One that names its node selects it instead.
+ * @returns undefined if it has no node, or has finished
+ */
+export function unscheduledPod(pod: JsonObject): JsonObject | undefined {
+  const next = deepCopy(pod);
+  if (restartPod(sourceObject(pod), next) === undefined) return undefined;
+  const spec = childOf(next, "spec");
+  if (spec["nodeName"] !== undefined) childOf(spec, "nodeSelector")["kubernetes.io/hostname"] = spec["nodeName"];
+  delete spec["nodeName"];
+  return next;
+}
 
 /** A binding adds no managed field, so the field has a manager only if the pod's creator set it. */
 function namesItsNode(source: SourceObject): boolean {
@@ -111,12 +120,6 @@ function isOrphaned(finalizer: string, source: SourceObject): boolean {
   return ["service.kubernetes.io/load-balancer-cleanup", "svccontroller.k3s.cattle.io/daemonset"].includes(finalizer);
 }
 
-const holdNamespace: Adaptation = (source, next, { isCopy }) => {
-  if (!isCopy || !isCore(source, "Namespace")) return undefined;
-  childOf(childOf(next, "metadata"), "labels")[heldNamespaceLabel] = "true";
-  return `starts no pod until you run \`kubectl label namespace NAME ${heldNamespaceLabel}-\``;
-};
-
 export const adaptations: readonly Adaptation[] = [
   releaseNode,
   restartPod,
@@ -124,5 +127,4 @@ export const adaptations: readonly Adaptation[] = [
   protectVolume,
   releaseAddresses,
   dropFinalizers,
-  holdNamespace,
 ];

@@ -17,13 +17,10 @@ export type MoveChange =
       readonly changes: readonly string[];
     };
 
-/**
- * @param sources need not be complete: a kind that is missing only gets no changes
- * @param options.isCopy the old cluster keeps running, so no pod may start yet
- */
-export function planMove(sources: readonly SourceObject[], { isCopy = false } = {}): MoveChange[] {
+/** @param sources need not be complete: a kind that is missing only gets no changes */
+export function planMove(sources: readonly SourceObject[]): MoveChange[] {
   const removed = removedObjects(sources);
-  const facts = { isCopy, balancedServices: balancedServices(removed) };
+  const facts = { balancedServices: balancedServices(removed) };
   return sources.flatMap((source): MoveChange | [] => {
     const component = removed.get(source);
     return component === undefined ? (adapt(source, facts) ?? []) : { action: "remove", source, component };

@@ -1,4 +1,4 @@
-// What `snapshot restore --copy` takes along. A copy has the original's credentials, so whatever leads to the original's
+// What `snapshot restore --copy` takes along. A copy has the original's Secrets, so whatever leads to the original's
 // addresses, machines, backups or volumes is omitted. A new setting, kind or field does not compile until it is listed.
 import type { SettingName } from "@triarch/host-plan";
 import type { ObjectKinds } from "@triarch/objects";

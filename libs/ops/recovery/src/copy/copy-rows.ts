@@ -10,15 +10,16 @@ import {
   type JsonObject,
 } from "@triarch/apimachinery";
 import { backupKeyPrefix, encodeSchedule, snapshotScheduleKey } from "@triarch/backups";
+import { withdrawEndpoints } from "../rows/pod-endpoints.ts";
 import type { EditableRows, RowEditor } from "../rows/row-edits.ts";
 import { metadataField } from "../rows/stored-objects.ts";
 import { fieldsInCopy, type CopyDecision } from "./classification.ts";
+import { workloadEditors } from "./copy-workloads.ts";
 
 const prefixes = {
   own: "/registry/triarch.dev/",
   services: "/registry/services/specs/",
   nodes: "/registry/minions/",
-  pods: "/registry/pods/",
   deviceClaims: "/registry/resourceclaims/",
   volumes: "/registry/persistentvolumes/",
 };
@@ -45,7 +46,8 @@ export const copyEditors: readonly RowEditor[] = [
   { prefixes: [prefixes.nodes, ...omittedPrefixes], edit: forgetMachines },
   { prefixes: [prefixes.volumes], edit: fenceVolumes },
   { prefixes: [prefixes.deviceClaims], edit: deallocateDevices },
-  { prefixes: [prefixes.pods], edit: unbindClaimants },
+  ...workloadEditors,
+  withdrawEndpoints(undefined),
 ];
 
 /** Whether a copy may lack this key of the original. */
@@ -138,23 +140,6 @@ function deallocateDevices(rows: EditableRows): string[] {
     names.push(key.slice(prefixes.deviceClaims.length));
   }
   return listing("the devices of the ResourceClaims", names);
-}
-
-/** A node of the copy may have the name of one of the original's, and would start its pods without the scheduler. */
-function unbindClaimants(rows: EditableRows): string[] {
-  for (const [key, pod] of rows.objects(prefixes.pods)) {
-    const spec = objectAt(pod, "spec") ?? {};
-    const hasClaim = listAt(spec, "volumes")
-      .filter(isObject)
-      .some((volume) => "persistentVolumeClaim" in volume || "ephemeral" in volume);
-    const hasDevices =
-      listAt(spec, "resourceClaims").length > 0 ||
-      objectAt(pod, "status")?.["extendedResourceClaimStatus"] !== undefined;
-    const hasFinished = ["Succeeded", "Failed"].includes(textAt(objectAt(pod, "status"), "phase"));
-    if ((hasClaim || hasDevices) && !hasFinished)
-      rows.putObject(key, { ...pod, spec: { ...spec, nodeName: undefined }, status: { phase: "Pending" } });
-  }
-  return [];
 }
 
 function listing(what: string, names: readonly string[]): string[] {

@@ -6,6 +6,7 @@ import { OperationError } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { NamespaceApi } from "./api.ts";
 import { compareNamespace } from "./comparison.ts";
+import { withCurrentEndpoints } from "./endpoints.ts";
 import { restoreManager } from "./managers.ts";
 import { ObjectRestorer, type ObjectOutcome } from "./objects.ts";
 import {
@@ -55,7 +56,8 @@ export async function restoreNamespace(
   const api = new NamespaceApi(client, options.namespace);
   const dryRun = options.dryRun === true;
   const skipped = skipReasons(backup.saved);
-  const ordered = inCreationOrder(backup.saved.filter((item) => !skipped.has(item)));
+  const wanted = backup.saved.filter((item) => !skipped.has(item));
+  const ordered = inCreationOrder(await withCurrentEndpoints(api, wanted, report));
   const planned = withKeptAddressesFirst(ordered, await takenAddresses(api, ordered));
   const restorer = new ObjectRestorer({ api, planned, dryRun, report });
 

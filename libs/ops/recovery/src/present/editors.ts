@@ -6,6 +6,7 @@ import { mergeLedgers, readLedger } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { bundledLedger, encryptionConfiguration, readManifest } from "../source/bundle.ts";
 import { withdrawDirectoryRequests } from "../rows/directory-requests.ts";
+import { withdrawEndpoints } from "../rows/pod-endpoints.ts";
 import { recordedPolicy } from "../source/recovery-files.ts";
 import type { RowEditor } from "../rows/row-edits.ts";
 import type { OpenContext } from "../source/snapshot-file.ts";
@@ -54,6 +55,7 @@ export async function presentEditors(
   const ownLedger = isInPlace ? await readLedger(directory.paths.pki, 0, { platform }).catch(() => []) : [];
   const editors = [
     keepPolicy({ found, isWanted: options.schedule !== false, continuesCluster: clusterId !== undefined }),
+    withdrawEndpoints(present?.endpoints),
     keepAccess(present?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
     withdrawDirectoryRequests,
   ];

@@ -8,6 +8,7 @@ import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { encryptionConfiguration } from "../source/bundle.ts";
 import { deploymentOf } from "../stores/deployment.ts";
+import { endpointsIn, slicePrefix } from "../rows/pod-endpoints.ts";
 import { EditableRows } from "../rows/row-edits.ts";
 import type { OpenContext } from "../source/snapshot-file.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/source.ts";
@@ -16,11 +17,13 @@ import { accessIn, accessPrefixes, type Access } from "./keep-access.ts";
 export interface PresentState extends PolicyState {
   readonly revision: number;
   readonly access: Access;
+  /** Which pod has which address in a Service. */
+  readonly endpoints: ReadonlySet<string>;
 }
 
 export type OldStore = PresentState & Pick<SalvagedMember, "members">;
 
-const prefixes = [backupKeyPrefix, ...accessPrefixes];
+const prefixes = [backupKeyPrefix, ...accessPrefixes, slicePrefix];
 
 /** The most recent of the directory's stores that can still be read. */
 export async function readOldStore(
@@ -112,5 +115,11 @@ function stateOf(
   encryption: EncryptionConfiguration | undefined,
 ): PresentState {
   const values = new Map([...rows].map(([key, { value }]) => [key, value]));
-  return { revision, ...policyStateOf((key) => rows.get(key)), access: accessIn(new EditableRows(values, encryption)) };
+  const objects = new EditableRows(values, encryption);
+  return {
+    revision,
+    ...policyStateOf((key) => rows.get(key)),
+    access: accessIn(objects),
+    endpoints: endpointsIn(objects),
+  };
 }

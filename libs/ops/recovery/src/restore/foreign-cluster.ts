@@ -30,7 +30,7 @@ const bulkyKinds: readonly (string | undefined)[] = ["ConfigMap", "Secret", unde
 export async function planForeignMove(
   reader: BboltReader,
   encryption: EncryptionConfiguration | undefined,
-  { isCopy, signal }: { readonly isCopy: boolean; readonly signal?: AbortSignal | undefined },
+  { signal }: { readonly signal?: AbortSignal | undefined },
 ): Promise<Move | undefined> {
   if (!(await isForeign(reader))) return undefined;
   const decoder = new RowDecoder(encryption);
@@ -46,7 +46,7 @@ export async function planForeignMove(
     if (!bulkyKinds.includes(resource?.kind) || mayChange(source)) keys.set(source, key);
   }
   const notes = rows.size === 0 ? [] : ["Removed k3s's encrypted copy of its private keys."];
-  const changes = planMove([...keys.keys()], { isCopy });
+  const changes = planMove([...keys.keys()]);
   for (const change of changes)
     rows.set(keys.get(change.source) ?? "", change.action === "adapt" ? change.object : undefined);
   return { changes, rows, notes };

@@ -21,6 +21,7 @@ import { bundledSettings, encryptionConfiguration, readManifest } from "../sourc
 import { ContentReview } from "../validation/content-review.ts";
 import { settingsOfCopy } from "../copy/copy-configuration.ts";
 import { copyEditors } from "../copy/copy-rows.ts";
+import { heldNotice } from "../copy/copy-workloads.ts";
 import { moveReport, moveReportFile, moveSummary, planForeignMove } from "./foreign-cluster.ts";
 import { earlierTokenKeysFile } from "./import-pki.ts";
 import { installStores, stageStores } from "../stores/install.ts";
@@ -122,7 +123,7 @@ export async function restoreCluster(
           { ...options, quotaBackendBytes },
           { scratchDir: workspace.scratch, signal },
         );
-  const move = await planForeignMove(snapshot.reader, encryption, { isCopy: options.copy === true, signal });
+  const move = await planForeignMove(snapshot.reader, encryption, { signal });
   if (move !== undefined) files.set(moveReportFile, moveReport(move));
   const workers = workersFor(platform, snapshot.source.sizeBytes);
   await using review = new ContentReview(platform, {
@@ -163,7 +164,12 @@ export async function restoreCluster(
   });
   const report =
     options.copy === true
-      ? ["The copy leaves out:", ...[...leftOut, ...editing.report].map((line) => `  ${line}`)]
+      ? [
+          "The copy leaves out:",
+          "  the CAs and the service account key; it creates its own, so neither cluster accepts the other's kubeconfigs and tokens",
+          ...[...leftOut, ...editing.report].map((line) => `  ${line}`),
+          ...heldNotice,
+        ]
       : editing.report;
   const next = nextSteps(target, options.dataDir, kept, { isCopy: options.copy === true });
   const moved = move === undefined ? [] : moveSummary(move, workspace.root);

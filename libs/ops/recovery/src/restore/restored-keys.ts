@@ -21,13 +21,13 @@ import {
 import { encodeLedger, readLedger } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, readManifest } from "../source/bundle.ts";
-import { keyringOfCopy } from "../copy/copy-configuration.ts";
 import { earlierTokenKeysFile, importPki } from "./import-pki.ts";
 
 export interface KeyOptions {
   readonly encryptionProviderConfig?: string;
   readonly pkiDir?: string;
   readonly newCredentials?: boolean;
+  /** It gets new credentials, also with `pkiDir`, so that the original accepts none that it issues. */
   readonly copy?: boolean;
   /** Of the cluster that the snapshot is from. */
   readonly secretsKeys?: SecretsKeys;
@@ -75,13 +75,16 @@ export async function restoredKeys(
     sources.flatMap(({ keys }) => keys).filter((key, i, all) => all.findIndex(({ name }) => name === key.name) === i),
   );
   const secrets = { ...merged.secrets, current: sources.find(({ current }) => current !== undefined)?.current };
-  const isReplacing = options.newCredentials === true || pkiDir !== undefined;
+  const isNew = options.newCredentials === true || options.copy === true;
+  const isReplacing = isNew || pkiDir !== undefined;
   const restored: Keyring = isReplacing
     ? { ...emptyKeyring, serial: merged.serial, secrets: { ...secrets, next: undefined }, recovery: merged.recovery }
     : { ...merged, secrets };
   // An older backup does not bring back the private half of a recovery key that has been exported since.
   const recoveryKeys = isSameCluster ? [present.recovery, bundled.recovery] : [];
-  const keyring = options.copy === true ? keyringOfCopy(restored) : recoveryKeys.reduce(withRecoveryKey, restored);
+  // That key opens the original's later backups too.
+  const keyring =
+    options.copy === true ? { ...restored, recovery: undefined } : recoveryKeys.reduce(withRecoveryKey, restored);
 
   const files = new Map<string, Uint8Array | string>();
   const remove: string[] = [];
@@ -97,7 +100,7 @@ export async function restoredKeys(
     if (ledger !== undefined) files.set(`pki/ledger.d/restored-${hash("sha256", ledger).slice(0, 12)}.json`, ledger);
   }
   const ownConfiguration = exported === undefined ? flag : undefined;
-  if (options.newCredentials === true) {
+  if (isNew) {
     const issued = (await platform.files.readdir(pki).catch(() => [])).filter((name) => /\.(crt|key)$/.test(name));
     return { keyring, files, ownConfiguration, remove: [...remove, ...issued.map((name) => `pki/${name}`)] };
   }

@@ -5,7 +5,7 @@ import type { Claim, Status } from "../site/status.ts";
 import { demand, expect } from "../violation.ts";
 import { readWrites } from "../workload/writer.ts";
 import { latestOf, withCopy } from "./copy.ts";
-import { checkRevocations, serverPorts } from "./revocations.ts";
+import { checkRestoredRevocations, checkRevocations, serverPorts } from "./revocations.ts";
 
 const safer = "backups only get safer";
 /** A failed snapshot is repeated after a minute. */
@@ -36,6 +36,7 @@ export class BackupChecker {
         const difference = site.model.writes.differenceFrom(await readWrites(copy));
         expect(difference === undefined, `a restore from ${current.location} ${difference}`);
         await checkRevocations(site, copy, serverPorts);
+        await checkRestoredRevocations(site, copy);
       });
       return current;
     });

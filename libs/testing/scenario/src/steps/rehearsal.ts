@@ -24,7 +24,7 @@ export const rehearsal = {
       try {
         const identity = [`--name=${second.name}`, `--advertise-address=${second.machine.address}`];
         const restore = ["snapshot", "restore", ...(await fetchBackups(site, second, claim)), "--latest", ...identity];
-        if (others.length === 0 && site.topology.version !== "released") await checkRefused(second, restore);
+        if (others.length === 0 && site.model.version !== "released") await checkRefused(second, restore);
         await whileCutOff(second, () => second.triarch(...restore));
         await dropSiteSettings(second);
         await second.start("--runtime=hollow");
