@@ -110,8 +110,10 @@ t.test("pod churn", { timeout: timeoutMs }, async (t) => {
     ...(await readdir(join(node.dataDir, "cni/addresses/triarch"))).filter((name) => name.startsWith("10.")),
     ...((await runCommand("ip", ["-o", "link", "show", "type", "veth"], { platform })).match(/^.+$/gm) ?? []),
   ];
-  await waitFor(async () => (await leftovers()).length === 0 || undefined, { what: "the clean-up" }).catch(
-    () => undefined,
-  );
+  // A pod's address stays withheld for a minute.
+  await waitFor(async () => (await leftovers()).length === 0 || undefined, {
+    what: "the clean-up",
+    timeoutMs: 120_000,
+  }).catch(() => undefined);
   t.same(await leftovers(), [], "no container, mount, file, address or interface is left");
 });

@@ -1,7 +1,7 @@
 // The node IPAM and load balancer controllers, on a real API server.
 import t from "tap";
 import { parseAddressPool, type Event, type Node, type Service, type ServiceSpec } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
 import { ingressIps } from "@triarch/reconcile";
 import { waitFor } from "@triarch/time";
 import { podRanges } from "../src/network-flags.ts";
@@ -54,6 +54,34 @@ t.test("addresses are assigned once, and reused after release", { timeout: 240_0
   t.same(ingressIps(await settled("late", "True")), ["192.0.2.10"]);
   t.same(ingressIps(await settled("first", undefined)), []);
   t.same(ingressIps(await settled("other-class", undefined)), []);
+});
+
+t.test("a deleted node's range is not reused while the API shows its pods there", { timeout: 240_000 }, async (t) => {
+  const cluster = await startCluster({ network: { clusterCidr: "10.244.0.0/24", network: { nodeCidrMaskSize: 26 } } });
+  t.teardown(() => cluster.close());
+  const { client } = cluster;
+  const rangeOf = async (name: string) => (await client.get<Node>(resourceRefs.nodes, { name })).spec?.podCIDR;
+  await Promise.all(nodeNames.map((name) => until(() => rangeOf(name), Boolean)));
+  cluster.silentNodes.add("lost");
+  const key = { namespace: "default", name: "stranded" };
+  const spec = { nodeName: "lost", containers: [{ name: "c", image: "pause:1" }] };
+  const create = () => client.create(resourceRefs.pods, { metadata: key, spec }).catch(() => undefined);
+  await until(create, Boolean);
+  const status = { phase: "Running", podIP: "10.244.0.200", podIPs: [{ ip: "10.244.0.200" }] };
+  await client.patch(resourceRefs.pods, key, { status }, { type: "merge", subresource: "status" });
+  // The Service shows that the controllers have seen the address.
+  await client.patch(resourceRefs.pods, key, { metadata: { labels: { app: "a" } } }, { type: "merge" });
+  await client.create(resourceRefs.services, {
+    metadata: key,
+    spec: { selector: { app: "a" }, ports: [{ port: 80 }] },
+  });
+  const listed = (ref: ResourceRef) => async () => JSON.stringify(await client.list(ref));
+  await until(listed(resourceRefs.endpoints), (text) => text.includes(status.podIP));
+  await client.create(resourceRefs.nodes, { metadata: { name: "n4" } });
+  await until(listed(resourceRefs.events), (text) => text.includes("pods of a deleted node"));
+  t.equal(await rangeOf("n4"), undefined);
+  await client.delete(resourceRefs.pods, key, { gracePeriodSeconds: 0 });
+  t.equal(await until(() => rangeOf("n4"), Boolean), "10.244.0.192/26");
 });
 
 t.test(

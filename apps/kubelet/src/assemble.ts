@@ -11,7 +11,7 @@ import {
 } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client/internal";
-import { HostPortFile } from "@triarch/cni";
+import { AddressReservations, HostPortFile } from "@triarch/cni";
 import type { Informer, SharedInformer } from "@triarch/informer/internal";
 import { PodCgroups } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
@@ -33,11 +33,13 @@ import type { PodContext } from "./pods/pod-context.ts";
 import { removeFenceFiles } from "./pods/fence-files.ts";
 import { orderShutdown } from "./pods/fence-shutdown.ts";
 import { HostPortPublisher } from "./pods/host-port-publisher.ts";
+import { PodAddresses } from "./pods/pod-addresses.ts";
 import { PodFence } from "./pods/pod-fence.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
 import { hugePagePools } from "./resources/huge-page-pools.ts";
 import { reserveProcessIds } from "./resources/process-ids.ts";
+import { cniStateDir } from "./runtime-choice.ts";
 import type { DriverRegistryOptions, PluginEndpoint } from "./volumes/csi/driver-registry.ts";
 import { hollowVolumes } from "./volumes/hollow-volumes.ts";
 import type { PathRunner } from "./volumes/isolation/isolated-files.ts";
@@ -174,6 +176,7 @@ export async function assemble(
     setUpHollowVolumes: isReal ? undefined : hollowVolumes(localVolumes, api.persistentVolumes),
     fence,
     hostPorts: isReal ? hostPortPublisher(platform, options) : undefined,
+    addresses: isReal ? podAddresses(platform, options) : undefined,
     cgroups,
     podPidsMax: isReal ? options.podPidsMax : undefined,
     health,
@@ -187,6 +190,11 @@ export async function assemble(
     admission: new PodAdmission({ node: () => agent.view(), freshNode, allowedUnsafeSysctls }),
   };
   return { context, agent, handlers, thresholds, deletedVolumes: directories.volumeRoots, localVolumes };
+}
+
+function podAddresses(platform: Platform, { runtime, logger, dataDir, checkNetwork }: KubeletOptions): PodAddresses {
+  const reservations = checkNetwork === undefined ? new AddressReservations(platform, cniStateDir(dataDir)) : undefined;
+  return new PodAddresses(platform, { runtime, logger, reservations });
 }
 
 function hostPortPublisher(platform: Platform, options: KubeletOptions): HostPortPublisher | undefined {

@@ -82,6 +82,8 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   resources.defer(() => handlers.close());
   handlers.start();
   resources.defer(() => context.nodeImages?.close());
+  resources.defer(() => void context.addresses?.close());
+  await context.addresses?.start();
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
   await serveEndpoints(platform, options, { manager, agent, isSynced, usage, metrics, isolatedFiles }, resources);
@@ -114,6 +116,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   const followApi = async (): Promise<void> => {
     await Promise.all([pods, services, nodes].map((informer) => informer.start(signal)));
     synced = true;
+    context.addresses?.follow(pods);
     followPods(pods, manager, statics);
     await volumes.start(signal);
     // The guard waits for the pods, whose volumes are known now.

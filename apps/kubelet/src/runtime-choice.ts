@@ -98,11 +98,15 @@ export function logDirOf({ containerLogDir, dataDir }: RuntimeFlags): string {
   return containerLogDir ?? join(dataDir, "container-logs");
 }
 
+export function cniStateDir(dataDir: string): string {
+  return join(dataDir, "cni");
+}
+
 function commonOptions(flags: RuntimeFlags) {
   const { clusterId, nodeName, nodeIp, cniConfDir, dataDir, runtimeRequestTimeout: timeoutMs } = flags;
   const logLimits = {
     fileBytesMax: flags.containerLogMaxSize ?? defaultLogLimits.fileBytesMax,
     filesMax: flags.containerLogMaxFiles ?? defaultLogLimits.filesMax,
   };
-  return { clusterId, nodeName, nodeIp, cniConfDir, stateDir: join(dataDir, "cni"), timeoutMs, logLimits };
+  return { clusterId, nodeName, nodeIp, cniConfDir, stateDir: cniStateDir(dataDir), timeoutMs, logLimits };
 }

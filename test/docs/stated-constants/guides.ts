@@ -14,6 +14,7 @@ const nodeCondition = constantsOf("libs/control/failover/src/node-condition.ts")
 const sessions = constantsOf("libs/ops/console/src/server/sessions.ts");
 const due = constantsOf("libs/ops/backups/src/policy/due.ts");
 const changes = constantsOf("libs/ops/backups/src/format/change-buffer.ts");
+const original = constantsOf("libs/ops/enrollment/src/original-cluster.ts");
 const validator = constantsOf("libs/ops/recovery/src/validation/row-validator.ts");
 const liveCluster = constantsOf("libs/ops/console/src/cluster/live-cluster.ts");
 const page = constantsOf("apps/console/src/live/connection.ts");
@@ -36,6 +37,8 @@ export const guides: Statements = {
   ],
   "guides/node-failover.md": [states`and at least ${fencing.number("leaseMsMin")}`],
   "reference/backups.md": [
+    states`the virtual IP, for ${original.number("probeTimeoutMs")} and without`,
+    states`if it has none ${original.number("electionMsMax")} later`,
     states`up to ${archive.number("backlogBytesMax")} of changes wait`,
     states`holds at most ${archive.number("segmentBytesMax")} of changes`,
     states`with less than ${backupDirectory.number("freeBytesMin")} free. After ${archive.number("chainBytesMax")}`,

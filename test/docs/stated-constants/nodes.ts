@@ -38,6 +38,7 @@ const dnsService = constantsOf("apps/controller-manager/src/controllers/dns-serv
 const scraper = constantsOf("libs/kube/apiserver/src/resource-metrics/scraper.ts");
 const guard = constantsOf("libs/control/failover/src/timing.ts");
 const tokens = constantsOf("apps/kubelet/src/containers/config-source.ts");
+const podAddresses = constantsOf("apps/kubelet/src/pods/pod-addresses.ts");
 const podManager = constantsOf("apps/kubelet/src/pods/pod-manager.ts");
 const isolatedFiles = constantsOf("apps/kubelet/src/volumes/isolation/isolated-files.ts");
 const claimPlugin = constantsOf("apps/kubelet/src/devices/claims/driver-plugin.ts");
@@ -79,6 +80,8 @@ export const nodes: Statements = {
     states`checks them every ${podManager.number("relistMs")}`,
   ],
   "reference/networking.md": [
+    states`showed in the last ${podAddresses.number("lingerMs")}, or ${podAddresses.number("followMs")} if`,
+    states`has not been ready for ${podAddresses.number("followMs")}`,
     states`MTU less ${links.number("vxlanOverheadBytes")} bytes`,
     states`source ranges exceed ${screening.number("frontendsMax")}`,
     states`endpoints exceed ${screening.number("endpointPortsMax")}`,

@@ -1,30 +1,39 @@
-import { formatIp, parseIpRange, type IpRange, type Node } from "@triarch/apimachinery";
+import { formatIp, parseIpRange, type IpRange, type Node, type Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client/internal";
 import { objectKey } from "@triarch/informer/internal";
-import { freeSubnet, podRangesOf } from "@triarch/reconcile";
+import { freeSubnet, podRangesOf, strandedAddresses } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { podRanges } from "../network-flags.ts";
+
+const strandedRetryMs = 5_000;
 
 /** Assigns each node a pod range per IP family. */
 export function nodeIpamController(context: ControllerContext): Controller {
   const { client, informers, options } = context;
   const nodes = informers.get<Node>(resourceRefs.nodes);
+  const pods = informers.get<Pod>(resourceRefs.pods);
   const recorder = context.recorder("cidrAllocator");
   const ranges = podRanges(options.clusterCidr, options.network);
   /** By node name. A range is reserved before it is written, so a write with an unknown outcome cannot cause a duplicate. */
   const allocated = new Map<string, readonly IpRange[]>();
   const waiting = new Set<string>();
 
-  function allocate(): IpRange[] {
-    const taken = [...allocated.values()].flat();
+  function allocate(avoided: readonly IpRange[]): IpRange[] {
+    const taken = [...allocated.values(), avoided].flat();
     return ranges.flatMap(({ range, maskSize }) => parseIpRange(freeSubnet(range, maskSize, taken) ?? "") ?? []);
   }
 
-  async function reconcile(name: string): Promise<void> {
+  async function reconcile(name: string): Promise<number | void> {
     waiting.delete(name);
     const node = nodes.lister.get(name);
     if (node === undefined || node.spec?.podCIDR !== undefined) return;
-    const chosen = allocated.get(name) ?? allocate();
+    const chosen = allocated.get(name) ?? allocate(strandedAddresses(pods.lister.list(), nodes.lister, name));
+    if (chosen.length < ranges.length && allocate([]).length === ranges.length) {
+      const message =
+        "pods of a deleted node still have addresses in every free pod range; waiting until they are deleted";
+      recorder.event(referenceTo(node, "v1", "Node"), "Warning", "CIDRNotAvailable", message);
+      return strandedRetryMs;
+    }
     if (chosen.length < ranges.length) {
       waiting.add(name);
       const message = `no pod range is left in ${options.clusterCidr}: delete a node or extend --cluster-cidr`;

@@ -27,6 +27,7 @@ import type { SyncHealth } from "../model/sync-health.ts";
 import type { EventSink } from "../model/outcomes.ts";
 import { podReference } from "../model/pod-containers.ts";
 import type { HostPortPublisher } from "./host-port-publisher.ts";
+import type { PodAddresses } from "./pod-addresses.ts";
 import type { PodFence } from "./pod-fence.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 
@@ -53,6 +54,8 @@ export interface PodContext {
   readonly claims?: ClaimManager | undefined;
   /** Absent if the network's own plugins serve hostPorts. */
   readonly hostPorts?: HostPortPublisher | undefined;
+  /** Absent with the hollow runtime, whose pods get no requests. */
+  readonly addresses?: PodAddresses | undefined;
   /** Absent without node failover. */
   readonly fence?: PodFence | undefined;
   readonly client: Pick<KubeClient, "get">;

@@ -167,7 +167,7 @@ export class PodRunner {
       if (directories !== undefined) rejectReservedPorts(pod, this.#context.reservedPorts, this.#context.vxlanPort);
       const runtimeHandler = await this.#runtimeHandler(pod);
       imageProblem = await this.#context.nodeImages?.provideSandboxImage(signal);
-      await runtime.createSandbox({
+      const config = {
         ...sandboxConfig(pod, { attempt, nodeName: node.nodeName, domain: dns.domain, runtimeHandler }),
         ...(this.#context.hostPorts !== undefined && { portMappings: [] }),
         cgroupParent: await this.#cgroup.create(pod),
@@ -175,7 +175,8 @@ export class PodRunner {
           pod.spec?.hostUsers === false
             ? directories && (await assignIdRange(this.#context.platform, directories, uidOf(pod)))
             : undefined,
-      });
+      };
+      await (this.#context.addresses?.createSandbox(config, signal) ?? runtime.createSandbox(config));
       this.waits.stepSucceeded(sandboxName);
       // Only the built-in network has a publisher of host ports.
       const ignored = this.#context.hostPorts && ignoredBandwidth(pod);

@@ -17,6 +17,8 @@ interface Report {
 }
 
 const inFlightMax = 8;
+/** A restore takes a pod's version back, and a response from before it would then count as newer for ever. */
+const responseAgeMsMax = 10_000;
 
 export interface StatusReporterOptions {
   readonly client: KubeClient;
@@ -28,13 +30,15 @@ export interface StatusReporterOptions {
 export class StatusReporter {
   readonly #options: StatusReporterOptions;
   readonly #queue: WorkQueue;
+  readonly #clock: Platform["clock"];
   /** By uid; bounded by the pods of the node. */
   readonly #reports = new Map<string, Report>();
   /** The responses to our own patches, which are newer than the informer for a moment. */
-  readonly #responses = new Map<string, Pod>();
+  readonly #responses = new Map<string, { readonly pod: Pod; readonly atMs: number }>();
 
   constructor(platform: Platform, options: StatusReporterOptions) {
     this.#queue = createWorkQueue({ platform });
+    this.#clock = platform.clock;
     this.#options = options;
   }
 
@@ -75,7 +79,11 @@ export class StatusReporter {
   #stored(pod: Pod): Pod | undefined {
     const known = isStatic(pod) ? this.#options.mirrorOf(pod) : pod;
     const response = this.#responses.get(uidOf(pod));
-    return known !== undefined && response !== undefined && version(response) > version(known) ? response : known;
+    if (known === undefined || response === undefined) return known;
+    const isRecent = this.#clock.monotonicMs() - response.atMs < responseAgeMsMax;
+    if (isRecent && version(response.pod) > version(known)) return response.pod;
+    this.#responses.delete(uidOf(pod));
+    return known;
   }
 
   async #send(uid: string): Promise<void> {
@@ -90,7 +98,7 @@ export class StatusReporter {
         const patch = { metadata: { uid: uidOf(stored) }, status: statusPatch(stored.status, status) };
         const options = { type: "strategic", subresource: "status" } as const;
         const response = await client.patch<Pod>(resourceRefs.pods, key, patch, options);
-        if (this.#reports.has(uid)) this.#responses.set(uid, response);
+        if (this.#reports.has(uid)) this.#responses.set(uid, { pod: response, atMs: this.#clock.monotonicMs() });
       }
       const { deletionGracePeriodSeconds, finalizers = [] } = stored.metadata ?? {};
       const awaitsFinalizers = deletionGracePeriodSeconds === 0 && finalizers.length > 0;

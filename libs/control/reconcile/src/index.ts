@@ -12,7 +12,7 @@ export {
 export type { EndpointSlicePlan } from "./endpoint-slices.ts";
 export { planLoadBalancer, type HostAddresses, type LoadBalancerPlan } from "./load-balancer.ts";
 export { ingressIps } from "./pool-addresses.ts";
-export { freeSubnet, podRangesOf } from "./node-ipam.ts";
+export { freeSubnet, podRangesOf, strandedAddresses } from "./node-ipam.ts";
 export { controllerOf, isActive, isBeingDeleted, isReady, stableJson, timeMs } from "./objects.ts";
 export { planReplicaSet } from "./replica-set.ts";
 export type { ReplicaSetPlan } from "./replica-set.ts";

@@ -1,5 +1,6 @@
 export { planNodeRoutes, removeNodeRoutes, syncNodeRoutes } from "./compat/node-routes.ts";
 export type { NodeRoute, RoutePlan } from "./compat/node-routes.ts";
+export { AddressReservations } from "./address-reservations.ts";
 export { CniError, cniVersion, runCniPlugin } from "./cni-plugin.ts";
 export type { CniCall, CniCommand, CniResult } from "./cni-plugin.ts";
 export { PodNetwork } from "./pod-network.ts";

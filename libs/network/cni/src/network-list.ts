@@ -22,6 +22,8 @@ export interface NetworkList {
 /** Runtimes use the first file in name order. */
 export const builtInListFile = hostNames.cniList;
 
+export const builtInNetworkName = "triarch";
+
 /** A bridge with host-local addresses, followed by portmap if the pod has host ports. */
 export function builtInList(options: {
   readonly podCidrs: readonly string[];
@@ -41,7 +43,7 @@ export function builtInList(options: {
     ipam: { type: "host-local", ranges: options.podCidrs.map((subnet) => [{ subnet }]), dataDir: options.dataDir },
   };
   const portmap = { type: "portmap", snat: true, capabilities: { portMappings: true } };
-  return { cniVersion, name: "triarch", plugins: options.hasHostPorts ? [bridge, portmap] : [bridge] };
+  return { cniVersion, name: builtInNetworkName, plugins: options.hasHostPorts ? [bridge, portmap] : [bridge] };
 }
 
 /** Loads a provider's configuration: the first `.conflist`, `.conf` or `.json` file of a directory, in name order. */

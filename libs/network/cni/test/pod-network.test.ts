@@ -40,5 +40,5 @@ t.test("pods of a node", { skip: await missing(), timeout: 100_000 }, async (t) 
     };
     t.ok(ok, name, { detail });
   }
-  t.equal(lines.length, 19, "all checks were made");
+  t.equal(lines.length, 21, "all checks were made");
 });

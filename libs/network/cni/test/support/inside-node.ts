@@ -2,7 +2,7 @@
 // per check.
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { PodNetwork, type PodNetworkRequest } from "@triarch/cni";
+import { AddressReservations, PodNetwork, type PodNetworkRequest } from "@triarch/cni";
 import { runCommand, tryCommand } from "@triarch/machine/internal";
 import { systemPlatform as platform } from "@triarch/platform";
 
@@ -90,6 +90,17 @@ check(
 );
 const reserved = (await readdir(join(stateDir, "addresses/triarch"))).filter((name) => name.startsWith("10."));
 check("only the stale address is released", reserved.length === 1 && reserved[0] !== stale, reserved);
+await network.remove(`container-${second}`);
+
+const reservations = new AddressReservations(platform, stateDir);
+const withheld = Array.from({ length: 98 }, (_, i) => `10.97.5.${i + 2}`);
+await reservations.withhold(new Set(withheld));
+const beyond = await network.add(podCidr, request(second));
+check("host-local skips withheld addresses", beyond === "10.97.5.100", beyond);
+await reservations.withhold(new Set());
+const left = await reservations.list();
+check("only a sandbox's address stays reserved", left.join() === beyond, left);
+await reservations.withhold(new Set(withheld));
 await network.remove(`container-${second}`);
 
 const published = join(stateDir, "net.d/00-triarch.conflist");
