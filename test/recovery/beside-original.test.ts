@@ -23,7 +23,7 @@ t.test("the original runs", { timeout, skip: await needsKubectl() }, async (t) =
   const restore = (backup: string, flag = key) =>
     rebuilt.try("snapshot", "restore", join(original.folder, backup), flag, ...identity);
   const apiUrl = `https://${original.address}:6443`;
-  const refused = { exitCode: 1, stderr: /responds at https:\/\/127.0.174.1:6443 and still has a quorum[^]*--copy/ };
+  const rejected = { exitCode: 1, stderr: /responds at https:\/\/127.0.174.1:6443 and still has a quorum[^]*--copy/ };
 
   await original.start("server", "--cluster-init", ...original.onLoopback);
   await original.triarch("snapshot", "keygen", "key");
@@ -32,9 +32,9 @@ t.test("the original runs", { timeout, skip: await needsKubectl() }, async (t) =
   await original.kubectl("wait", "--for=jsonpath={.status.address}", "hosts.triarch.dev/s1", "--timeout=60s");
   await original.triarch("snapshot", "save", "bundle", "--bundle", key);
   await original.triarch("snapshot", "save", "plain");
-  t.match(await restore("bundle"), refused);
-  t.match(await restore("plain", "--drop-unreadable"), refused, "a plain snapshot has the CA in a ConfigMap");
-  t.notOk(existsSync(rebuilt.dataDir), "a refused restore changes nothing");
+  t.match(await restore("bundle"), rejected);
+  t.match(await restore("plain", "--drop-unreadable"), rejected, "a plain snapshot has the CA in a ConfigMap");
+  t.notOk(existsSync(rebuilt.dataDir), "a rejected restore changes nothing");
 
   await t.test("only that cluster counts", async (t) => {
     const caOf = (name: string) => readFile(join(original.dataDir, `pki/${name}.crt`), "utf8");

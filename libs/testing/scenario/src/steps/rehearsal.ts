@@ -24,7 +24,7 @@ export const rehearsal = {
       try {
         const identity = [`--name=${second.name}`, `--advertise-address=${second.machine.address}`];
         const restore = ["snapshot", "restore", ...(await fetchBackups(site, second, claim)), "--latest", ...identity];
-        if (others.length === 0 && site.model.version !== "released") await checkRefused(second, restore);
+        if (others.length === 0 && site.model.version !== "released") await checkRejection(second, restore);
         await whileCutOff(second, () => second.triarch(...restore));
         await dropSiteSettings(second);
         await second.start("--runtime=hollow");
@@ -39,10 +39,10 @@ export const rehearsal = {
   }),
 };
 
-async function checkRefused(host: Host, restore: readonly string[]): Promise<void> {
+async function checkRejection(host: Host, restore: readonly string[]): Promise<void> {
   const { exitCode, output } = await host.attempt(restore);
-  const isRefused = exitCode === 1 && output.includes("still has a quorum");
-  demand(isRefused, "one cluster", `a restore beside the original is not refused: ${lastLines(output)}`);
+  const isRejected = exitCode === 1 && output.includes("still has a quorum");
+  demand(isRejected, "one cluster", `a restore beside the original is not rejected: ${lastLines(output)}`);
 }
 
 async function whileCutOff(host: Host, work: () => Promise<unknown>): Promise<void> {
