@@ -16,11 +16,12 @@ export class WorkerServers {
     this.#laptop = laptop;
   }
 
-  static async start(lab: Lab): Promise<WorkerServers> {
+  /** @param program the command line of another checkout */
+  static async start(lab: Lab, program?: string): Promise<WorkerServers> {
     await lab.addRouter();
-    const add = (index: number): Promise<TestHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`);
+    const add = (index: number): Promise<TestHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`, program);
     const servers = [await add(1), await add(2), await add(3)] as const;
-    const laptop = await lab.addHost("laptop", "192.0.2.50");
+    const laptop = await lab.addHost("laptop", "192.0.2.50", program);
     await formCluster(servers, () => ["--worker", "--allow-faults", "--resolv-conf=/dev/null"], "--node-failover=10s");
     await healthy(servers[0], servers.length);
     await writeFile(join(laptop.folder, "admin"), await servers[0].triarch("kubeconfig"));

@@ -13,7 +13,7 @@
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
 //   drills  write gap, election and takeover times of repeated single-fault drills on a hollow cluster
-//   machine-loss  the times of that drill on three installed servers with Docker
+//   machine-loss  the times of that drill on three installed servers with Docker; with --baseline DIR, in turns with that checkout
 //   distance      write latency and the gap after the loss of a site, at three sites of the lab, beside etcd
 //   postgresql, replicated-storage  the outage of those guides' applications after the loss of a machine, in the lab
 //   forecast      that command with 10 and 100 hollow nodes (--only NODES) and 30 pods on each
@@ -113,7 +113,7 @@ const savable: Readonly<Record<string, () => Promise<Outcome>>> = {
   forecast: () => benchForecast(options),
   idle: () => benchIdle(options),
   "large-cluster": () => benchLargeCluster(options),
-  "machine-loss": () => benchMachineLoss(options),
+  "machine-loss": () => benchMachineLoss({ ...options, baseline: values.baseline }),
   "member-start": () => benchMemberStart(options),
   memory: () => benchMemory(options),
   node: () => benchNode(options),
