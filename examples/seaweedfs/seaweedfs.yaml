@@ -48,6 +48,29 @@ spec:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: weed}}}
+      initContainers:
+        # SeaweedFS acknowledges an fsync without syncing a chunk's copies or their indexes. With the attribute S, the kernel
+        # syncs every write to them. etcd syncs by itself. SeaweedFS's image has no chattr.
+        - name: synchronous-writes
+          image: busybox:1.37.0
+          terminationMessagePolicy: FallbackToLogsOnError
+          command:
+            - sh
+            - -ec
+            - |
+              cd /data
+              mkdir -p master volume
+              rm -f volume/.probe
+              chattr -R +S master volume || true
+              # Only the result counts: chattr may fail silently, and on btrfs a new file does not inherit the attribute.
+              touch volume/.probe
+              find master volume -type f -exec lsattr {} + >/tmp/attributes 2>&1 || true
+              rm volume/.probe
+              if ! test -s /tmp/attributes || grep -v '^[^ ]*S' /tmp/attributes; then
+                echo "This file system cannot make writes synchronous, so a power cut would lose data. Keep this claim on ext4 or XFS."
+                exit 1
+              fi
+          volumeMounts: [{name: data, mountPath: /data}]
       containers:
         # The filers' default stores replicate asynchronously, so a lost machine would take synced writes with it.
         - name: etcd

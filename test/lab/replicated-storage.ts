@@ -69,6 +69,8 @@ async function contentOf(image: string): Promise<ImageContent> {
   });
   const weed = await fromConda("seaweedfs", "weed");
   if (name === "seaweedfs") return { programs: weed };
+  if (name === "busybox")
+    return { programs: { "/usr/bin/chattr": "/usr/bin/chattr", "/usr/bin/lsattr": "/usr/bin/lsattr" } };
   if (name === "etcd") return { programs: await fromConda("etcd", "etcd") };
   return {
     programs: { [`/${name}`]: addOnProgram(name), ...(name === "seaweedfs-mount" && weed) },
