@@ -20,7 +20,7 @@ export const slowFiles: readonly string[] = [
   "libs/ops/host-plan/test/simulation.test.ts",
   "libs/ops/supervisor/test/disk-faults.test.ts",
   "libs/store/etcd-grpc/test/{auth-cluster,etcd3,etcdctl-*,gateway-beside-etcd}.test.ts",
-  "libs/store/etcd-server/test/{backup-bucket,backup-destinations,backup-histories}.test.ts",
+  "libs/store/etcd-server/test/{backup-bucket,backup-destinations,backup-histories,ballast}.test.ts",
   "libs/store/etcd-server/test/{cluster,lagging-member,long-writes,members,one-member,saved-index,snapshot-memory}.test.ts",
   "libs/store/mvcc/test/{etcd-differential,long-writes}.test.ts",
   "libs/store/raft-node/test/kill.test.ts",
@@ -33,5 +33,5 @@ export const ownProcessFiles: readonly string[] = [
   "libs/network/iptables/test/rule-set.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
-  "libs/store/etcd-server/test/snapshot-memory.test.ts",
+  "libs/store/etcd-server/test/{ballast,snapshot-memory}.test.ts",
 ];

@@ -6,6 +6,7 @@ import { memberIdText } from "./members/member-ids.ts";
 import { MembershipRequests } from "./members/membership-requests.ts";
 import type { Local } from "./open-local.ts";
 import { autoCompactionDefault } from "./server/auto-compaction.ts";
+import { spaceGaugeOf } from "./server/ballast.ts";
 import { CompactionProgressFile } from "./server/compaction-progress.ts";
 import { CorruptionMonitor } from "./server/corruption-monitor.ts";
 import { memberDataDir } from "./server/data-dir.ts";
@@ -37,7 +38,7 @@ export function runServer(
   const shared = { ...local, memberId, name, consensus: node, quotaBytes, logger };
   const reads = new Reads({ ...shared, mvcc: state.mvcc });
   const proposer = new Proposer(platform, shared);
-  const maintenance = new Maintenance(platform, shared);
+  const maintenance = new Maintenance({ ...shared, spaceGauge: spaceGaugeOf(platform, options) });
   const guard = new SpaceGuard({ quotaBytes, clock: local.clock });
   const space = new SpaceController({ ...shared, guard, maintenance, diskMonitor: new DiskMonitor(shared) });
   const compactionProgress = new CompactionProgressFile(

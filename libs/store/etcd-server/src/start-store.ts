@@ -10,6 +10,7 @@ import type { InitialMember } from "./members/membership.ts";
 import { openLocal, type Local } from "./open-local.ts";
 import { runServer } from "./run-server.ts";
 import type { AutoCompactionPolicy } from "./server/auto-compaction.ts";
+import { spaceGaugeOf } from "./server/ballast.ts";
 import { memberDataDir, type MemberDataDir } from "./server/data-dir.ts";
 import { MemberDatabase } from "./server/database.ts";
 import { waitForDiskSpace } from "./server/disk-space.ts";
@@ -49,6 +50,8 @@ export interface MemberOptions {
   readonly timing?: Partial<RaftTiming>;
   /** Size of the live data, history included, at which writes are rejected. Default 2 GiB. */
   readonly quotaBytes?: number;
+  /** Disk space that the member holds against other writers on its file system. Default none. */
+  readonly ballastBytes?: number;
   /** Default: periodic, 5 minutes. */
   readonly autoCompaction?: AutoCompactionPolicy;
   /** Starts work that runs beside this member, such as backups. It is called once, when the member has started. */
@@ -107,7 +110,7 @@ export async function startStoreMember(platform: Platform, options: MemberOption
   const dir = memberDataDir(options.dataDir);
   const abandoned = readAbandonedMark(options.dataDir, { platform });
   if (abandoned !== undefined) throw abandonedError(options.dataDir, abandoned);
-  await waitForDiskSpace(platform, options);
+  await waitForDiskSpace(platform, options, spaceGaugeOf(platform, options));
   const needed = await reseedNeeded(platform, dir);
   if (needed !== undefined) {
     await reseedFromPeer(platform, options, identity, dir, needed);

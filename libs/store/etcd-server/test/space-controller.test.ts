@@ -42,3 +42,34 @@ t.test("on a full disk, the files are rewritten after each new delete, even if t
   t.equal(await poll(), 2, "a rewrite in progress did not see all deletes");
   t.equal(await poll(), 2);
 });
+
+t.test("a full disk admits only the writes that have a reserve, and bounds each", async (t) => {
+  const mebibyte = 2 ** 20;
+  let liveBytes = 100 * mebibyte;
+  const controller = new SpaceController({
+    memberId: 1n,
+    state: { alarms: new Alarms() },
+    logger: silentLogger,
+    flusher: { durableDeletes: 0 },
+    guard: new SpaceGuard({ quotaBytes: 2_000 * mebibyte, clock: new FakeClock() }),
+    diskMonitor: { rejectsWrites: true, check: () => Promise.resolve() },
+    maintenance: {
+      liveBytes: () => liveBytes,
+      measureSpace: () => Promise.reject(new Error("not used")),
+      compactFiles: () => false,
+    },
+  });
+  const admitted = () =>
+    ([undefined, "cleanup", "shared", "control"] as const).filter((reserve) => {
+      try {
+        controller.admit(1_000, reserve);
+        return true;
+      } catch {
+        return false;
+      }
+    });
+  for (const expected of [["cleanup", "shared", "control"], ["shared", "control"], ["control"], []]) {
+    t.strictSame(admitted(), expected);
+    liveBytes += 8 * mebibyte;
+  }
+});

@@ -1,3 +1,4 @@
+import type { DynamicLibraryResult } from "node:ffi";
 import { close, fdatasync, fstat, ftruncate, open, read, write } from "node:fs";
 import { promisify } from "node:util";
 
@@ -10,6 +11,11 @@ export interface Descriptors {
   /** @returns how many bytes were written */
   write(fd: number, bytes: Uint8Array, position: number): Promise<number>;
   truncate(fd: number, sizeBytes: number): Promise<void>;
+  /**
+   * Allocates the blocks up to this offset, and keeps the file's length. It blocks, but writes no data.
+   * @returns false if the disk is full, or the system cannot do that
+   */
+  allocate(fd: number, sizeBytes: number): boolean;
   datasync(fd: number): Promise<void>;
   close(fd: number): Promise<void>;
 }
@@ -22,6 +28,22 @@ export const systemDescriptors: Descriptors = {
   read: async (fd, into, position) => (await readAsync(fd, into, 0, into.length, position)).bytesRead,
   write: async (fd, bytes, position) => (await writeAsync(fd, bytes, 0, bytes.length, position)).bytesWritten,
   truncate: promisify(ftruncate),
+  allocate,
   datasync: promisify(fdatasync),
   close: promisify(close),
 };
+
+const signatures = { fallocate: { arguments: ["i32", "i32", "i64", "i64"], return: "i32" } } as const;
+/** FALLOC_FL_KEEP_SIZE */
+const keepSize = 1;
+let libc: DynamicLibraryResult<typeof signatures> | undefined;
+
+/** Node has no `fallocate`. Only Linux has this one, and `node:ffi` may be disabled. */
+function allocate(fd: number, sizeBytes: number): boolean {
+  try {
+    libc ??= process.getBuiltinModule("node:ffi").dlopen(null, signatures);
+  } catch {
+    return false;
+  }
+  return libc.functions.fallocate(fd, keepSize, 0n, BigInt(sizeBytes)) === 0;
+}

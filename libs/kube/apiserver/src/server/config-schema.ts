@@ -71,6 +71,7 @@ const scalar = z.pipe(
 
 export const storeSection = z.strictObject({
   quotaBytes: optionalCount,
+  ballastBytes: optionalCount,
   autoCompactionMode: z.optional(scalar),
   autoCompactionRetention: z.optional(scalar),
   hashCheckInterval: z.optional(scalar),

@@ -13,6 +13,7 @@ import type { ConfigSource } from "./config-source.ts";
 
 export interface StoreTuning {
   readonly quotaBytes?: number;
+  readonly ballastBytes?: number;
   readonly autoCompaction?: AutoCompactionPolicy;
   readonly hashCheckIntervalMs?: number;
   readonly snapshotSchedule?: SnapshotSchedule;
@@ -27,11 +28,12 @@ const keepDefault = 24;
 /** @throws UsageError */
 export function readStoreTuning(source: ConfigSource, store: StoreSection | undefined): StoreTuning {
   if (store === undefined) return {};
-  const { quotaBytes, hashCheckInterval, snapshots, installation } = store;
+  const { quotaBytes, ballastBytes, hashCheckInterval, snapshots, installation } = store;
   const autoCompaction = compactionOf(source, store);
   const authTokens = tokensOf(source, store);
   return {
     ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(ballastBytes !== undefined && { ballastBytes }),
     ...(autoCompaction && { autoCompaction }),
     ...(hashCheckInterval !== undefined && {
       hashCheckIntervalMs: durationMs(source, "hashCheckInterval", hashCheckInterval),

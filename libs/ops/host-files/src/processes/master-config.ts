@@ -105,11 +105,15 @@ function oidcSection(settings: Settings): object {
   };
 }
 
-function storeSection({ paths, settings, clusterId, isLocal }: Topology): object {
+/** The servers of a local cluster share one disk. */
+const ballastBytesOf = { server: 256 * 2 ** 20, local: 64 * 2 ** 20 };
+
+function storeSection({ paths, settings, clusterId, isLocal, runtime, workers }: Topology): object {
   const every = setting(settings, "snapshot-interval");
   const { snapshotIntervalMs, snapshotRetention: keep, quotaBackendBytes: quotaBytes } = typedSettings(settings);
   const snapshots = snapshotIntervalMs > 0 ? { every, keep, directory: paths.snapshots, compress: true } : undefined;
   const kind = isLocal ? "local" : "server";
   const installation = { clusterId, kind, directory: paths.snapshots, bundleFile: paths.bundleDescription };
-  return { snapshots, quotaBytes, installation };
+  const hasPods = runtime !== "hollow" && (isLocal || workers.length > 0);
+  return { snapshots, quotaBytes, ballastBytes: hasPods ? ballastBytesOf[kind] : undefined, installation };
 }

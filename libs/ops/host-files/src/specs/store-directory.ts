@@ -37,7 +37,8 @@ export async function setStoreAside(dataDir: string, suffix: string, { platform 
     await folder.sync();
     return `${path}${stamp}`;
   };
-  const { root } = memberDataDir(dataDir);
+  const { root, ballast } = memberDataDir(dataDir);
+  await platform.files.rm(ballast, { recursive: true, force: true });
   if (isOwnDisk) return moveAside(root);
   // A bind mount from the same file system shows only in the error.
   return moveAside(dataDir).catch((error: unknown) =>

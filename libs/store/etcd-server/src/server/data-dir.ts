@@ -19,6 +19,8 @@ export interface MemberDataDir {
   readonly compactionProgress: string;
   /** The plaintext of a backup while it is verified and encrypted. */
   readonly backupScratch: string;
+  /** Empty files that hold disk space. They may be deleted. */
+  readonly ballast: string;
   readonly log: string;
 }
 
@@ -34,6 +36,7 @@ export function memberDataDir(dataDir: string): MemberDataDir {
     abandonedMark: join(root, "abandoned.json"),
     compactionProgress: join(root, "compaction.json"),
     backupScratch: join(root, "backup.scratch"),
+    ballast: join(root, "ballast"),
     log: join(root, "wal"),
   };
 }

@@ -1,6 +1,6 @@
 // Keeps one member's disk problem from affecting the cluster. No alarm is raised for it:
 // - a leader with a full or slow disk transfers leadership to a voter whose disk is healthy;
-// - writes are rejected only if the voters with free space do not form a quorum (a single member, or a shared disk).
+// - writes without a reserve are rejected only if the voters with free space do not form a quorum (a single member, or a shared disk).
 import type { Clock } from "@triarch/base";
 import type { Logger } from "@triarch/telemetry/internal";
 import { memberIdText } from "../members/member-ids.ts";

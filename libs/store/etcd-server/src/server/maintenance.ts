@@ -1,6 +1,5 @@
 import { crc32c, utf8 } from "@triarch/base";
 import { AlarmType, type ResponseHeader, type StatusResponse } from "@triarch/etcd-proto";
-import type { Platform } from "@triarch/platform";
 import { buckets } from "@triarch/store-level/internal";
 import type { Logger } from "@triarch/telemetry/internal";
 import type { StoreStatus } from "../store-client.ts";
@@ -10,7 +9,7 @@ import type { CompactionRunner } from "./compaction-runner.ts";
 import type { Consensus } from "./consensus.ts";
 import type { MemberDatabase } from "./database.ts";
 import type { DiskHealth } from "./disk-health.ts";
-import { readDiskSpace } from "./disk-space.ts";
+import type { SpaceGauge } from "./disk-space.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { Flusher } from "./flusher.ts";
 import { etcdVersion, storageVersion } from "./limits.ts";
@@ -24,7 +23,6 @@ const spaceReadingsPerFileSize = 20;
 
 /** Maintenance operations on one member: status, hashes, snapshots, defragmentation and leadership transfer. */
 export class Maintenance {
-  readonly #platform: Platform;
   readonly #name: string;
   readonly #state: ReplicatedState;
   readonly #consensus: Consensus;
@@ -33,26 +31,24 @@ export class Maintenance {
   readonly #compactions: CompactionRunner;
   readonly #quotaBytes: number;
   readonly #disk: DiskHealth;
+  readonly #spaceGauge: SpaceGauge;
   readonly #logger: Logger;
   #databaseBytes = 0;
   #spaceReadings = 0;
   #rewriting: Promise<void> | undefined;
 
-  constructor(
-    platform: Platform,
-    options: {
-      readonly name: string;
-      readonly state: ReplicatedState;
-      readonly consensus: Consensus;
-      readonly database: MemberDatabase;
-      readonly flusher: Flusher;
-      readonly compactions: CompactionRunner;
-      readonly quotaBytes: number;
-      readonly disk: DiskHealth;
-      readonly logger: Logger;
-    },
-  ) {
-    this.#platform = platform;
+  constructor(options: {
+    readonly name: string;
+    readonly state: ReplicatedState;
+    readonly consensus: Consensus;
+    readonly database: MemberDatabase;
+    readonly flusher: Flusher;
+    readonly compactions: CompactionRunner;
+    readonly quotaBytes: number;
+    readonly disk: DiskHealth;
+    readonly spaceGauge: SpaceGauge;
+    readonly logger: Logger;
+  }) {
     this.#name = options.name;
     this.#state = options.state;
     this.#consensus = options.consensus;
@@ -61,6 +57,7 @@ export class Maintenance {
     this.#compactions = options.compactions;
     this.#quotaBytes = options.quotaBytes;
     this.#disk = options.disk;
+    this.#spaceGauge = options.spaceGauge;
     this.#logger = options.logger;
   }
 
@@ -128,7 +125,7 @@ export class Maintenance {
 
   async measureSpace(): Promise<SpaceReading> {
     if (this.#spaceReadings++ % spaceReadingsPerFileSize === 0) await this.measure();
-    const disk = await readDiskSpace(this.#platform, this.#database.level.directory);
+    const disk = await this.#spaceGauge({ isStarting: false });
     return { databaseBytes: this.liveBytes(), ...disk };
   }
 

@@ -6,7 +6,7 @@ import type { DiskMonitor } from "./disk-monitor.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { Flusher } from "./flusher.ts";
 import type { Maintenance } from "./maintenance.ts";
-import type { SpaceGuard } from "./space-guard.ts";
+import { fullDiskReserveBytes, type SpaceGuard } from "./space-guard.ts";
 
 type Files = Pick<Maintenance, "liveBytes" | "measureSpace" | "compactFiles">;
 type Disk = Pick<DiskMonitor, "check" | "rejectsWrites">;
@@ -27,6 +27,8 @@ export class SpaceController {
   readonly #diskMonitor: Disk;
   readonly #logger: Logger;
   #measuring = false;
+  /** The live size at the first write that met a full disk. */
+  #diskFullAtBytes: number | undefined;
   /**
    * The flusher's delete count when the files were last rewritten. Rewriting again is useless until it changes. The log
    * index cannot serve here, because a compaction deletes rows long after its entry.
@@ -59,7 +61,14 @@ export class SpaceController {
       reserve === undefined
         ? this.#state.alarms.quotaAlarm === undefined && this.#guard.admits(sizeAfterBytes)
         : this.#guard.admitsToReserve(sizeAfterBytes + marginBytes, reserve);
-    if (!fits || this.#diskMonitor.rejectsWrites) throw new EtcdServerError({ code: "noSpace" });
+    if (!fits || !this.#fitsDisk(sizeAfterBytes + marginBytes, reserve)) throw new EtcdServerError({ code: "noSpace" });
+  }
+
+  /** Deleting what fills the disk takes puts, so a full disk admits the writes that have a reserve. */
+  #fitsDisk(sizeAfterBytes: number, reserve: SpaceReserve | undefined): boolean {
+    if (!this.#diskMonitor.rejectsWrites) return true;
+    this.#diskFullAtBytes ??= this.#maintenance.liveBytes();
+    return reserve !== undefined && sizeAfterBytes < this.#diskFullAtBytes + fullDiskReserveBytes(reserve);
   }
 
   /**
@@ -105,6 +114,7 @@ export class SpaceController {
     }
     await this.#diskMonitor.check(reading);
     if (this.#diskMonitor.rejectsWrites) this.#rewriteFiles();
+    else this.#diskFullAtBytes = undefined;
   }
 
   #rewriteFiles(): void {

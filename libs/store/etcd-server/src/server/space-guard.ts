@@ -118,6 +118,11 @@ export class SpaceGuard {
   }
 }
 
+/** By how much the live data may grow on a full disk. All three fit into its headroom, in the log and the database. */
+export function fullDiskReserveBytes(reserve: SpaceReserve): number {
+  return reservesOf[reserve] * reserveBytesMin;
+}
+
 export function costOfPut({ key, value }: PutRequestInit): number {
   return putOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
 }

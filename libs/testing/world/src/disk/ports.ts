@@ -16,6 +16,8 @@ function taskDescriptors(disk: TaskDisk): Descriptors {
     read: (fd, into, position) => disk.later([fd], () => table.get(fd, "read").read(into, position)),
     write: (fd, bytes, position) => disk.later([fd], () => table.write(fd, bytes, position)),
     truncate: (fd, sizeBytes) => disk.later([fd], () => table.get(fd, "ftruncate").truncate(sizeBytes)),
+    // As on a file system without `fallocate`.
+    allocate: () => false,
     datasync: (fd) => disk.later([fd], () => table.get(fd, "fdatasync").sync(), "sync"),
     close: (fd) => disk.later([fd], () => table.close(fd)),
   };
