@@ -18,6 +18,7 @@ import type { PodContext } from "./pods/pod-context.ts";
 import { PodManager } from "./pods/pod-manager.ts";
 import { SerialTask } from "./model/serial-task.ts";
 import { StatusReporter } from "./pods/status-reporter.ts";
+import { measureClaims } from "./resources/claim-usage.ts";
 import { EvictionManager } from "./resources/eviction-manager.ts";
 import type { Threshold } from "./resources/eviction-plan.ts";
 import { UsageMonitor } from "./resources/usage-monitor.ts";
@@ -26,6 +27,7 @@ import { podResourcesHandlers } from "./server/pod-resources-api.ts";
 import { PodsApi } from "./server/pods-api.ts";
 import { SocketApi } from "./server/socket-api.ts";
 import { mirrorOf, StaticPods } from "./static/static-pods.ts";
+import { claimNamesWriter } from "./volumes/claim-names.ts";
 import { IsolatedFiles } from "./volumes/isolation/isolated-files.ts";
 import { runLocalPathReclaimer } from "./volumes/local-path-reclaimer.ts";
 import { claimIndex } from "./volumes/volume-manager.ts";
@@ -85,7 +87,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   resources.defer(() => void context.addresses?.close());
   await context.addresses?.start();
   const manager = new PodManager(context);
-  const usage = startHousekeeping(options, { context, manager, agent, thresholds }, resources);
+  const usage = startHousekeeping(options, { context, manager, agent, thresholds, volumes }, resources);
   await serveEndpoints(platform, options, { manager, agent, isSynced, usage, metrics, isolatedFiles }, resources);
   resources.defer(() => manager.close());
   await manager.start(signal);
@@ -121,7 +123,12 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     await volumes.start(signal);
     // The guard waits for the pods, whose volumes are known now.
     if (context.fence !== undefined) manager.relist();
-    await runLocalPathReclaimer(platform, { ...options, deletedVolumes, localVolumes, volumes, nodes }, signal);
+    const recordClaims = claimNamesWriter(platform, options.dataDir);
+    await runLocalPathReclaimer(
+      platform,
+      { ...options, recordClaims, deletedVolumes, localVolumes, volumes, nodes },
+      signal,
+    );
   };
   context.nodeImages?.start();
   const parts = Promise.all([agent.run(signal), reporter.run(signal), followApi()]);
@@ -202,11 +209,18 @@ async function followShutdown(
 /** Samples usage and evicts. @returns a reader of the latest sample */
 function startHousekeeping(
   {
+    nodeName,
     housekeeping,
     housekeepingMs = defaultHousekeepingMs,
     pressureTransitionMs = defaultPressureTransitionMs,
   }: KubeletOptions,
-  parts: { context: PodContext; manager: PodManager; agent: NodeAgent; thresholds: readonly Threshold[] },
+  parts: {
+    context: PodContext;
+    manager: PodManager;
+    agent: NodeAgent;
+    thresholds: readonly Threshold[];
+    volumes: Informer<PersistentVolume>;
+  },
   resources: AsyncDisposableStack,
 ): () => UsageMonitor["latest"] {
   const { runtime, directories, pulledImages: images, clock, logger } = parts.context;
@@ -218,12 +232,14 @@ function startHousekeeping(
     cgroups: parts.context.cgroups,
     volumes: parts.context.volumes?.statistics,
   });
+  const claims = { nodeName, directories, volumes: () => parts.volumes.lister.list() };
   const evictions = new EvictionManager({
     ...parts,
     monitor,
     images,
     housekeeping,
     deletedVolumes: directories.volumeRoots,
+    measureClaims: (bytesPerInode) => measureClaims(parts.context.platform, claims, bytesPerInode),
     clock,
     logger,
     transitionPeriodMs: pressureTransitionMs,
@@ -232,7 +248,7 @@ function startHousekeeping(
   });
   const rounds = new SerialTask(parts.context.platform.timers, async () => {
     await evictions.round().catch((error: unknown) => logger.warn({ error }, "housekeeping failed"));
-    return housekeepingMs;
+    return Math.min(housekeepingMs, evictions.restMs);
   });
   rounds.request();
   resources.defer(() => void rounds.close());

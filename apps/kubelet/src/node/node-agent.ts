@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   imageProblemsAnnotation,
+  localPath,
   providedIpAnnotation,
   type Node,
   type NodeStatus,
@@ -240,6 +241,7 @@ export class NodeAgent {
       [volumeFolder.hostAnnotation]: null,
       ...this.#options.annotations,
       [imageProblemsAnnotation]: this.#options.nodeImages?.problems ?? null,
+      [localPath.fillingAnnotation]: this.#pressure.fillingClaims?.join("\n") ?? null,
       [providedIpAnnotation]: cloudProvider === undefined ? null : nodeIp,
     };
     const metadata = { labels: nodeLabels(name, facts), annotations };

@@ -2,6 +2,7 @@
 // Unix milliseconds, and DIGEST covers the volume's name and its claim's namespace and name.
 //
 // Every change of state is one rename, so callers need no lock, and a partly removed directory is never restored.
+// Only a disk that is too full for a rename has a directory removed in place.
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { PersistentVolume } from "@triarch/apimachinery";
@@ -70,10 +71,17 @@ export class DeletedVolumes {
     for (const entry of await this.#access(this.#root, (platform) => this.#oldestFirst(platform))) {
       if (!(await isDue(timeOf(entry)))) break;
       const removing = join(this.#folder, entry.startsWith(removingPrefix) ? entry : removingPrefix + entry);
-      await this.#access(this.#root, ({ files }) =>
-        files.rename(join(this.#folder, entry), removing).catch(ignoreMissing),
+      const path = await this.#access(this.#root, ({ files }) =>
+        files
+          .rename(join(this.#folder, entry), removing)
+          .catch(ignoreMissing)
+          .then(
+            () => removing,
+            // A disk that has no room for the new name needs the removal most.
+            (error: NodeJS.ErrnoException) => (ignoreFullDisk(error), join(this.#folder, entry)),
+          ),
       );
-      await this.#access(removing, (platform) => removeMountedTree(removing, { platform }));
+      await this.#access(path, (platform) => removeMountedTree(path, { platform }));
       removed.push(entry);
     }
     return removed;

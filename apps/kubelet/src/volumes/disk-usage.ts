@@ -38,14 +38,22 @@ export async function emptyDirBytes(platform: Platform, path: string): Promise<n
 
 /** What the directory's own files use, with the size and the free space of the file system that it shares. */
 export async function directoryUsage(platform: Platform, path: string): Promise<VolumeUsage> {
-  const total = async (unit: string): Promise<number | undefined> => {
-    // du exits with an error if a file vanishes, and still prints the total.
-    const { stdout } = await tryCommand("du", ["-sx", unit, "--", path], { platform });
-    return stdout === "" ? undefined : parseInt(stdout, 10);
-  };
   return {
     ...(await fileSystemUsage(platform, path)),
-    usedBytes: await total("-B1"),
-    inodesUsed: await total("--inodes"),
+    usedBytes: await directoryTotal(platform, path, "bytes"),
+    inodesUsed: await directoryTotal(platform, path, "inodes"),
   };
+}
+
+/** @returns undefined if the directory is missing, or the time runs out */
+export async function directoryTotal(
+  platform: Platform,
+  path: string,
+  unit: "bytes" | "inodes",
+  timeoutMs = 60_000,
+): Promise<number | undefined> {
+  const args = ["-sx", unit === "bytes" ? "-B1" : "--inodes", "--", path];
+  // du exits with an error if a file vanishes, and still prints the total.
+  const { stdout } = await tryCommand("du", args, { platform, timeoutMs });
+  return stdout === "" ? undefined : parseInt(stdout, 10);
 }

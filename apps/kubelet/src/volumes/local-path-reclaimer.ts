@@ -34,6 +34,7 @@ export interface ReclaimerOptions {
   readonly nodeName: string;
   readonly clock: Clock;
   readonly deletedVolumes: Pick<DeletedVolumes, "prepare" | "keep" | "removeWhile">;
+  readonly recordClaims?: (volumes: readonly PersistentVolume[]) => Promise<void>;
   readonly volumeSubfolder?: string | undefined;
   readonly localVolumes: Pick<LocalVolumes, "follow" | "inspect">;
   readonly deletedVolumeRetentionMs?: number | undefined;
@@ -84,6 +85,9 @@ async function reconcile(options: ReclaimerOptions): Promise<boolean> {
   const entries = { found: [] as string[], missing: [] as string[] };
   const own = ownVolumes(options);
   if (own.length > 0) await deletedVolumes.prepare();
+  await options.recordClaims?.(own).catch((error: unknown) => {
+    logger.warn({ error: messageOf(error) }, "failed to record the claims of the local-path volumes");
+  });
   const follow = async (cached: PersistentVolume): Promise<void> => {
     const { name = "", uid, annotations } = cached.metadata ?? {};
     if (reclaimingNode(cached) === undefined) {

@@ -89,6 +89,7 @@ export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
 export { parsePortRange, type PortRange } from "./net/port-range.ts";
 export * from "./volumes/attachment.ts";
+export * from "./volumes/claim-names.ts";
 export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
 export * from "./volumes/volume-folder.ts";

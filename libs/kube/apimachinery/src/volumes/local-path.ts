@@ -12,6 +12,8 @@ export const localPath = {
   restoreAnnotation: "triarch.dev/restore-data",
   /** On a Node: `UID=found` or `UID=missing` for each such volume and those of volume-directory.ts, separated by commas. */
   restoredAnnotation: "triarch.dev/restored-volumes",
+  /** On a Node that is short of disk space: a line for each claim that fills it, which begins with `NAMESPACE/NAME `. */
+  fillingAnnotation: "triarch.dev/filling-claims",
 } as const;
 
 export function isLocalPathVolume(volume: PersistentVolume): boolean {
