@@ -55,7 +55,9 @@ async function whatIsMissing(
         : undefined;
     }
     case "node pool":
-      return (await replaceableWorkers(client)).length > 0 ? undefined : "a NodePool that is ready and not empty";
+      return (await replaceableWorkers(client)).length > 0
+        ? undefined
+        : "a NodePool that is ready, with a machine that has no local volume";
     default:
       return missingTool(need, await machines.state());
   }

@@ -1,8 +1,9 @@
 // The scenario `worker-replace`: a worker of a NodePool dies, and the pool must replace it.
+import type { PersistentVolume, PersistentVolumeClaim } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { objectsGroup } from "@triarch/objects";
-import { poolPolicy, type NodePool } from "@triarch/pool-plan";
+import { localClaims, poolPolicy, type NodePool } from "@triarch/pool-plan";
 import type { Scenario } from "./scenario.ts";
 
 const ref = { group: objectsGroup, version: "v1alpha1", namespaced: false, resource: "nodepools", kind: "NodePool" };
@@ -37,7 +38,13 @@ export const workerReplace: Scenario = {
   },
 };
 
+/** A machine with the only copy of a claim is left alone: the drill would stop its pods, and the pool would keep it. */
 export async function replaceableWorkers(client: KubeClient): Promise<readonly { name: string; pool: NodePool }[]> {
   const pools = (await client.list<NodePool>(ref)).items.filter(({ status }) => status?.state === "Ready");
-  return pools.flatMap((pool) => (pool.status?.machines ?? []).map(({ name }) => ({ name, pool })));
+  const workers = pools.flatMap((pool) => (pool.status?.machines ?? []).map(({ name }) => ({ name, pool })));
+  if (workers.length === 0) return [];
+  const volumes = await client.list<PersistentVolume>(resourceRefs.persistentVolumes);
+  const claims = await client.list<PersistentVolumeClaim>(resourceRefs.persistentVolumeClaims);
+  const held = localClaims(new Set(workers.map(({ name }) => name)), volumes.items, claims.items);
+  return workers.filter(({ name }) => !held.has(name));
 }

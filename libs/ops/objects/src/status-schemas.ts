@@ -143,6 +143,7 @@ const machine = fields<PoolMachine>(
     tokenId: matching("^[a-z0-9]{6}$"),
     isIdle: flag,
     mustUncordon: flag,
+    keptFor: listOf({ type: "string", maxLength: 317, pattern: "^[-a-z0-9]+/[-a-z0-9.]+$" }),
   },
   "name",
   "phase",

@@ -1,4 +1,6 @@
 export type { ClusterView } from "./cluster-view.ts";
+export { releaseRemedy } from "./kept-machines.ts";
+export { localClaims, volumeNode } from "./local-claims.ts";
 export * from "./node-pool.ts";
 export type { CallState, NodeFacts, PoolObservation } from "./observation.ts";
 export { planPool, type PoolPlan } from "./plan-pool.ts";

@@ -1,10 +1,10 @@
 // The phase that follows from what is observed of one machine. Changes of the pool's size are in plan-pool.ts.
 import { assertNever } from "@triarch/base";
-import type { MachinePhase, PoolMachine } from "./node-pool.ts";
+import { isSetAside, type MachinePhase, type PoolMachine } from "./node-pool.ts";
 import type { PoolObservation } from "./observation.ts";
 
 export function inPhase(machine: PoolMachine, phase: MachinePhase, message?: string): PoolMachine {
-  return { ...machine, phase, message, isIdle: undefined };
+  return { ...machine, phase, message, isIdle: undefined, keptFor: undefined };
 }
 
 /** Follows the Node's readiness. It destroys nothing, so it also applies while the pool is paused. */
@@ -12,6 +12,7 @@ export function withReadiness(machine: PoolMachine, { nodes }: PoolObservation):
   const node = nodes.get(machine.name);
   if (node === undefined) return machine;
   const mustUncordon = node.isCordoned ? machine.mustUncordon : undefined;
+  if (isSetAside(machine) && !node.isReady) return { ...machine, mustUncordon };
   switch (machine.phase) {
     case "Creating":
     case "Joining":

@@ -58,6 +58,13 @@ export interface PoolMachine {
   readonly isIdle?: true | undefined;
   /** The pool cordoned it, and must undo that. */
   readonly mustUncordon?: true | undefined;
+  /** The pool would remove it, but it has the only copy of these claims, each as `namespace/name`. */
+  readonly keptFor?: readonly string[] | undefined;
+}
+
+/** It is dead and kept for its claims. Another machine takes its place. */
+export function isSetAside({ phase, keptFor }: PoolMachine): boolean {
+  return phase === "NotReady" && keptFor !== undefined;
 }
 
 /** What a new machine of the pool will look like, as learned from one that is ready. */

@@ -33,5 +33,9 @@ export interface PoolObservation {
   readonly wanted: readonly (string | undefined)[];
   /** A machine that has been idle for `idleAfter`, and whose pods fit elsewhere. */
   readonly idle: string | undefined;
+  /** The machines that would be idle as well, but have claims. */
+  readonly idleWithClaims: ReadonlySet<string>;
+  /** By machine: the bound claims whose only copy it has, if any. */
+  readonly claims: ReadonlyMap<string, readonly string[]>;
   newMachine(): Pick<PoolMachine, "name" | "tokenId">;
 }

@@ -3,10 +3,13 @@
 // Invariants, checked by test/simulation.test.ts:
 //  I1. A machine is recorded before it is created, and its record stays until the provider no longer lists it.
 //  I2. The plan creates a machine only while the pool has fewer than `desired + replacementsMax` records.
+//      Up to `desired` machines that are set aside do not count.
 //  I3. A dead machine is given up only while fewer than `replacementsMax` machines are missing or starting.
 //  I4. While most nodes look dead, nothing is created, drained or deleted.
+//  I5. A machine that exists and has the only copy of a bound claim is not drained or deleted (kept-machines.ts).
+import { holdsClaims, kept, withClaimsRespected } from "./kept-machines.ts";
 import { inPhase, nextPhase, withReadiness } from "./machine-phases.ts";
-import type { MachinePhase, NodePoolStatus, PoolMachine } from "./node-pool.ts";
+import { isSetAside, type MachinePhase, type NodePoolStatus, type PoolMachine } from "./node-pool.ts";
 import type { PoolObservation } from "./observation.ts";
 
 export interface PoolPlan {
@@ -17,8 +20,8 @@ export interface PoolPlan {
 
 /** The phases that count towards the size, in the order in which a surplus is removed. */
 const livePhases: readonly MachinePhase[] = ["NotReady", "Joining", "Ready", "Creating"];
-const isLive = ({ phase }: PoolMachine): boolean => livePhases.includes(phase);
-const hasJoined = ({ phase }: PoolMachine): boolean => phase === "Ready" || phase === "NotReady";
+const isLive = (machine: PoolMachine): boolean => livePhases.includes(machine.phase) && !isSetAside(machine);
+const hasJoined = (machine: PoolMachine): boolean => isLive(machine) && ["Ready", "NotReady"].includes(machine.phase);
 
 export function planPool(observed: PoolObservation): PoolPlan {
   const { policy, status } = observed;
@@ -30,7 +33,9 @@ export function planPool(observed: PoolObservation): PoolPlan {
     return { status: paused, created: [] }; // I4
   }
 
-  let machines = seen.flatMap((machine) => nextPhase(machine, observed) ?? []);
+  let machines = seen
+    .flatMap((machine) => nextPhase(machine, observed) ?? [])
+    .map((machine) => withClaimsRespected(machine, observed)); // I5
   const wasIdle = new Set(seen.filter(({ isIdle }) => isIdle).map(({ name }) => name));
   const returned = machines.filter((machine) => wasIdle.has(machine.name) && isLive(machine)).length;
   const adopted = machines.filter((machine) => hasJoined(machine) && !wasRecorded(machine, observed)).length;
@@ -42,6 +47,9 @@ export function planPool(observed: PoolObservation): PoolPlan {
     );
   }
   machines = withoutDead(withoutSurplus(machines, desired, observed), desired, observed);
+  machines = machines.map((machine) =>
+    isIdleHolder(machine, desired, observed) ? kept(machine, "it is idle", observed) : machine,
+  );
   const created = newMachines(machines, desired, observed);
   return { status: summary([...machines, ...created], desired, observed), created };
 }
@@ -78,22 +86,41 @@ function reasonToPause(machines: readonly PoolMachine[], { nodes, listed }: Pool
 
 function mayDrainIdle(machines: readonly PoolMachine[], desired: number, observed: PoolObservation): boolean {
   const { policy, idle, wanted } = observed;
-  const isSettled = machines.length === desired && machines.every(({ phase }) => phase === "Ready");
-  return isSettled && desired > policy.minSize && wanted.length === 0 && machines.some(({ name }) => name === idle);
+  const counted = machines.filter((machine) => !isSetAside(machine));
+  const isSettled = counted.length === desired && counted.every(({ phase }) => phase === "Ready");
+  const isIdle = counted.some((machine) => machine.name === idle && !holdsClaims(machine, observed));
+  return isSettled && desired > policy.minSize && wanted.length === 0 && isIdle;
+}
+
+function isIdleHolder(machine: PoolMachine, desired: number, observed: PoolObservation): boolean {
+  const isIdle = machine.phase === "Ready" && observed.idleWithClaims.has(machine.name);
+  return isIdle && desired > observed.policy.minSize && machine.keptFor === undefined && holdsClaims(machine, observed);
 }
 
 function withoutSurplus(machines: readonly PoolMachine[], desired: number, observed: PoolObservation): PoolMachine[] {
   const result = [...machines];
+  const reason = observed.isDeleting ? "the pool is being deleted" : "the pool is too large";
   const drainsMax = observed.isDeleting ? Infinity : observed.policy.replacementsMax;
   for (let live = result.filter(isLive); live.length > desired; live = result.filter(isLive)) {
     const inZone = (machine: PoolMachine): number => live.filter(({ zone }) => zone === machine.zone).length;
-    const [chosen] = live.toSorted(
-      (left, right) => livePhases.indexOf(left.phase) - livePhases.indexOf(right.phase) || inZone(right) - inZone(left),
-    );
+    const staysInService = (machine: PoolMachine): boolean =>
+      machine.phase !== "NotReady" && holdsClaims(machine, observed);
+    const rank = (machine: PoolMachine): number =>
+      staysInService(machine) ? livePhases.length : livePhases.indexOf(machine.phase);
+    const surplus = live
+      .toSorted((left, right) => rank(left) - rank(right) || inZone(right) - inZone(left))
+      .slice(0, live.length - desired);
+    const [chosen] = surplus;
     if (chosen === undefined || chosen.phase === "Creating") break;
+    if (staysInService(chosen))
+      return result.map((machine) => (surplus.includes(machine) ? kept(machine, reason, observed) : machine));
+    if (holdsClaims(chosen, observed)) {
+      result[result.indexOf(chosen)] = kept(chosen, reason, observed);
+      continue;
+    }
     const needsDrain = observed.nodes.has(chosen.name);
     if (needsDrain && result.filter(({ phase }) => phase === "Draining").length >= drainsMax) break;
-    result[result.indexOf(chosen)] = inPhase(chosen, needsDrain ? "Draining" : "Deleting", "the pool is too large");
+    result[result.indexOf(chosen)] = inPhase(chosen, needsDrain ? "Draining" : "Deleting", reason);
   }
   return result;
 }
@@ -105,9 +132,11 @@ function withoutDead(machines: readonly PoolMachine[], desired: number, observed
   const inFlight = Math.max(0, desired - machines.filter(hasJoined).length);
   const dead = machines
     .filter((machine) => machine.phase === "NotReady" && observed.ageMsOf(machine) >= policy.replaceAfterMs)
-    .filter((machine) => !isInMaintenance(machine))
+    .filter((machine) => !isInMaintenance(machine) && !isSetAside(machine))
     .slice(0, Math.max(0, policy.replacementsMax - inFlight)); // I3
-  return machines.map((machine) => (dead.includes(machine) ? inPhase(machine, "Deleting", "it is dead") : machine));
+  return machines.map((machine) =>
+    dead.includes(machine) ? withClaimsRespected(inPhase(machine, "Deleting", "it is dead"), observed) : machine,
+  );
 }
 
 /** Abandoned machines count against the limit, which also spaces out the calls to a provider that keeps failing. */
@@ -116,7 +145,8 @@ function newMachines(machines: readonly PoolMachine[], desired: number, observed
   // Without a list, the provider may hold machines that the pool does not know.
   if (listed === undefined) return [];
   const live = machines.filter(isLive);
-  const recordsFree = desired + policy.replacementsMax - machines.length; // I2
+  const setAside = Math.min(desired, machines.filter(isSetAside).length);
+  const recordsFree = desired + policy.replacementsMax + setAside - machines.length; // I2
   const count = Math.min(desired - live.length, recordsFree, observed.createsMax);
   const created: PoolMachine[] = [];
   for (let i = 0; i < count; i++) {
@@ -139,9 +169,14 @@ function summary(machines: readonly PoolMachine[], desired: number, observed: Po
     const failure = machine.phase === "Abandoned" ? machine.message : call?.kind === "failed" && call.message;
     if (typeof failure === "string") return { ...counts, state: "Failing", message: `${machine.name}: ${failure}` };
   }
-  const waiting = machines.find(({ phase }) => phase !== "Ready");
-  const message = waiting && [`${waiting.name} is ${waiting.phase}`, waiting.message ?? []].flat().join(": ");
+  const others = machines.filter(({ keptFor }) => keptFor === undefined);
+  const waiting = others.find(({ phase }) => phase !== "Ready");
+  const firstKept = machines.find(({ keptFor }) => keptFor !== undefined);
+  const message =
+    waiting === undefined
+      ? firstKept && `${firstKept.name} is kept: ${firstKept.message}`
+      : [`${waiting.name} is ${waiting.phase}`, waiting.message ?? []].flat().join(": ");
   if (observed.isDeleting) return { ...counts, state: "Deleting", message: message ?? "" };
-  const isComplete = waiting === undefined && ready === desired;
+  const isComplete = waiting === undefined && ready >= desired && others.length <= desired;
   return { ...counts, state: isComplete ? "Ready" : "Progressing", message: message ?? "" };
 }

@@ -5,6 +5,7 @@ import { defaultProfile, Planner, type ClusterCache, type Profile } from "@triar
 import { cacheOf, isDaemonPod, keyOf, listersOf, type ClusterView } from "./cluster-view.ts";
 import {
   hostnameLabel,
+  isSetAside,
   machineLabels,
   poolPolicy,
   zoneLabel,
@@ -67,7 +68,9 @@ export function machinesWanted(
 /** A pool that cannot create the machines it already wants is not given more. */
 function mayGrow(pool: NodePool, added: number): boolean {
   const { desired = 0, machines = [], template, state } = pool.status ?? {};
-  const live = machines.filter(({ phase }) => ["Creating", "Joining", "Ready", "NotReady"].includes(phase)).length;
+  const live = machines
+    .filter((machine) => !isSetAside(machine))
+    .filter(({ phase }) => ["Creating", "Joining", "Ready", "NotReady"].includes(phase)).length;
   if (state === "Paused" || live < desired || desired + added >= poolPolicy(pool).maxSize) return false;
   return template !== undefined || live + added === 0;
 }

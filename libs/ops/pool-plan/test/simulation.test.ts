@@ -1,17 +1,26 @@
 import assert from "node:assert/strict";
 import t from "tap";
 import { seededRng } from "@triarch/base";
+import { isSetAside, type PoolMachine } from "../src/index.ts";
 import { World } from "./world.ts";
 
-const isCounted = ({ phase }: { phase: string }) => phase === "Ready" || phase === "NotReady";
+const isCounted = (machine: PoolMachine) => ["Ready", "NotReady"].includes(machine.phase) && !isSetAside(machine);
 
 function checkedStep(world: World): void {
   const before = world.status.machines;
+  const holders = [...world.claims.keys()].filter((name) => world.cloud.has(name));
   const { status, created } = world.step();
+  for (const name of holders)
+    assert.ok(world.cloud.has(name) && !world.names("Draining").includes(name), `I5: ${name}`);
   const { replacementsMax } = world.policy;
   const recorded = status.machines.map(({ name }) => name);
   for (const name of world.cloud.keys()) assert.ok(recorded.includes(name), `I1: ${name} has no record`);
-  if (created.length > 0) assert.ok(recorded.length <= status.desired + replacementsMax, "I2");
+  if (created.length > 0)
+    assert.ok(
+      recorded.length <=
+        status.desired + replacementsMax + Math.min(status.desired, status.machines.filter(isSetAside).length),
+      "I2",
+    );
   const givenUp = status.machines.filter(
     ({ name, message }) => message === "it is dead" && before.some((old) => old.name === name && isCounted(old)),
   );
@@ -34,8 +43,11 @@ function simulate(seed: number): void {
     if (event === 3) world.spec = { ...world.spec, size: rng.int(7) };
     if (event === 4 && rng.int(4) === 0) world.status = { ...world.status, machines: [] }; // a restore
     if (event === 5 && world.cloud.delete(name)) world.kill(name);
+    if (event >= 6 && event <= 7 && world.names("Ready").includes(name)) world.claims.set(name, [`shop/${name}`]);
+    if (event === 8) world.claims.delete(name);
     checkedStep(world);
   }
+  world.claims.clear();
   world.flakiness = 0;
   for (let step = 0; step < 400; step++) {
     // As the status advises.

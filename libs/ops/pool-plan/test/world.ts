@@ -24,6 +24,8 @@ export class World {
   flakiness = 0;
   drainResult = "";
   idle: string | undefined;
+  /** By machine. */
+  readonly claims = new Map<string, readonly string[]>();
   readonly #rng: Rng;
   #late: { name: string; atMs: number }[] = [];
   #calls = new Map<string, Call>();
@@ -78,6 +80,8 @@ export class World {
       drains: new Map(this.names("Draining").map((name) => [name, this.drainResult])),
       wanted: [],
       idle: this.idle,
+      idleWithClaims: new Set([...this.claims.keys()].filter((name) => name === this.idle)),
+      claims: this.claims,
       newMachine: () => ({ name: `m${this.#named++}` }),
     });
     this.status = plan.status;

@@ -20,18 +20,22 @@ export interface ScalingAdvice {
   readonly wanted: ReadonlyMap<string, readonly (string | undefined)[]>;
   /** At most one in the cluster, because its pods need the space on the others. */
   readonly idle: string | undefined;
+  /** The machines that were idle at the last simulation, and have the only copy of a claim. */
+  readonly idleWithClaims: ReadonlySet<string>;
 }
 
 export class Autoscaler {
   readonly #idleTimers = new ConditionTimers();
   #last = { atMs: -Infinity, pending: "" };
+  #idleWithClaims: ReadonlySet<string> = new Set();
 
   async advise(
     { kube, clock }: Pick<LeaderPass, "kube" | "clock">,
     pools: readonly NodePool[],
     nodes: readonly Node[],
+    claims: ReadonlyMap<string, readonly string[]>,
   ): Promise<ScalingAdvice> {
-    const none = { wanted: new Map(), idle: undefined };
+    const none = { wanted: new Map(), idle: undefined, idleWithClaims: this.#idleWithClaims };
     const growing = pools.filter((pool) => (pool.status?.desired ?? Infinity) < poolPolicy(pool).maxSize);
     const shrinking = pools.filter((pool) => (pool.status?.desired ?? 0) > poolPolicy(pool).minSize);
     if (growing.length + shrinking.length === 0) return none;
@@ -53,9 +57,14 @@ export class Autoscaler {
         (pool.status?.machines ?? []).map(({ name }) => [name, poolPolicy(pool).idleAfterMs]),
       ),
     );
-    const ages = this.#idleTimers.observe(idleMachines([...idleAfterMs.keys()], view), clock.monotonicMs());
-    const idle = [...ages].find(([name, ageMs]) => ageMs >= (idleAfterMs.get(name) ?? Infinity))?.[0];
-    return { wanted, idle: isSettled ? idle : undefined };
+    // Separately, because only so many are simulated at once, and those with claims must not crowd out the others.
+    const groups = Map.groupBy(idleAfterMs.keys(), (name) => claims.has(name));
+    const idleNow = [...groups.values()].flatMap((names) => idleMachines(names, view));
+    const ages = this.#idleTimers.observe(idleNow, clock.monotonicMs());
+    const due = [...ages].filter(([name, ageMs]) => ageMs >= (idleAfterMs.get(name) ?? Infinity)).map(([name]) => name);
+    this.#idleWithClaims = new Set(due.filter((name) => claims.has(name)));
+    const idle = isSettled ? due.find((name) => !claims.has(name)) : undefined;
+    return { wanted, idle, idleWithClaims: this.#idleWithClaims };
   }
 }
 

@@ -6,6 +6,7 @@ import { messageOf } from "@triarch/reporting";
 import type { NodePool } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";
 import { Autoscaler } from "./autoscaler.ts";
+import { readPoolClaims } from "./pool-claims.ts";
 import { PoolController } from "./pool-controller.ts";
 
 export class NodePools {
@@ -19,13 +20,14 @@ export class NodePools {
     this.#controllers = new Map(uids.map((uid) => [uid, this.#controllers.get(uid) ?? new PoolController(pass)]));
     const listed = await listObjects<Node>(pass.kube, resourceRefs.nodes);
     const nodes = new Map(listed.map((node) => [node.metadata?.name ?? "", node]));
-    const advice = await this.#autoscaler.advise(pass, pools, listed);
+    const claims = await readPoolClaims(pass.kube, pools);
+    const advice = await this.#autoscaler.advise(pass, pools, listed, claims);
     const failures: string[] = [];
     let isChanging = false;
     for (const pool of pools) {
       try {
         const controller = this.#controllers.get(pool.metadata.uid ?? "");
-        if (await controller?.sync(pool, { ...pass, nodes, advice })) isChanging = true;
+        if (await controller?.sync(pool, { ...pass, nodes, claims, advice })) isChanging = true;
       } catch (error) {
         failures.push(`${pool.metadata.name}: ${messageOf(error)}`);
       }

@@ -31,6 +31,8 @@ const finalizer = `${objectsGroup}/machines`;
 
 export interface PoolPass extends LeaderPass {
   readonly nodes: ReadonlyMap<string, Node>;
+  /** By machine: the bound claims whose only copy it has. */
+  readonly claims: ReadonlyMap<string, readonly string[]>;
   readonly advice: ScalingAdvice;
 }
 
@@ -76,10 +78,15 @@ export class PoolController {
     if (status.state !== "Paused") await this.#act(pool, status.machines, context, pass);
     const isGone = status.machines.length === 0 && (this.#calls.listed ?? this.#calls.listFailure) !== undefined;
     if (isDeleting && isGone) await withFinalizer(kube, pool, false);
-    return status.state === "Progressing" || status.state === "Deleting";
+    const onlyKeeps = status.machines.length > 0 && status.machines.every(({ keptFor }) => keptFor !== undefined);
+    return status.state === "Progressing" || (status.state === "Deleting" && !onlyKeeps);
   }
 
-  #plan(pool: NodePool, machines: readonly PoolMachine[], { topology, clock, random, nodes, advice }: PoolPass) {
+  #plan(
+    pool: NodePool,
+    machines: readonly PoolMachine[],
+    { topology, clock, random, nodes, claims, advice }: PoolPass,
+  ) {
     const prefix = machinePrefix(pool.metadata.name, topology.clusterId);
     const ages = this.#timers.observe(machines.map(phaseKey), clock.monotonicMs());
     const zones = new Map(machines.map(({ name, zone }) => [name, zone]));
@@ -96,6 +103,8 @@ export class PoolController {
       drains: this.#drains,
       wanted: advice.wanted.get(pool.metadata.name) ?? [],
       idle: advice.idle,
+      idleWithClaims: advice.idleWithClaims,
+      claims,
       newMachine: () => ({
         name: prefix + randomSuffix(random),
         tokenId: pool.spec.provider.type === "exec" ? generateBootstrapToken({ platform: { random } }).id : undefined,
@@ -156,7 +165,9 @@ export class PoolController {
     for (const machine of machines) {
       const { name, phase, zone } = machine;
       const node = nodes.get(name);
-      if (phase === "Abandoned" || phase === "Deleting") this.#calls.ensureDeleted(machine, context);
+      // A machine with claims gets here only when the provider omits it, and one list may be wrong.
+      const mayDestroy = !pass.claims.has(name);
+      if (phase === "Abandoned" || phase === "Deleting") this.#calls.ensureDeleted(machine, context, { mayDestroy });
       if (node === undefined || phase === "Abandoned") continue;
       if (phase === "Deleting") {
         // Its pods and volumes are released only when the machine can no longer use them.

@@ -51,8 +51,11 @@ export class ProviderCalls {
     this.#start(machine, () => withTimeout(context, (signal) => context.provider.create(request, signal)));
   }
 
-  /** Starts a delete call, unless one is in flight, has succeeded in this phase, or has just failed. */
-  ensureDeleted(machine: PoolMachine, context: CallContext): void {
+  /**
+   * Starts a delete call, unless one is in flight, has succeeded in this phase, or has just failed.
+   * @param mayDestroy if false, the provider only lists its machines again
+   */
+  ensureDeleted(machine: PoolMachine, context: CallContext, { mayDestroy }: { readonly mayDestroy: boolean }): void {
     const call = this.#calls.get(machine.name);
     if (call?.state.kind === "running" || this.inFlight >= callsInFlightMax) return;
     const isCurrent = call?.phase === machine.phase;
@@ -60,7 +63,9 @@ export class ProviderCalls {
       return;
     this.#start(machine, async () => {
       const { name, zone } = machine;
-      const failure = await withTimeout(context, (signal) => context.provider.delete({ name, zone }, signal)).then(
+      const destroy = async (signal: AbortSignal) =>
+        mayDestroy ? context.provider.delete({ name, zone }, signal) : undefined;
+      const failure = await withTimeout(context, destroy).then(
         () => undefined,
         (error: unknown) => error,
       );

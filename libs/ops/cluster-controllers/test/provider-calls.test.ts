@@ -1,0 +1,27 @@
+import { setImmediate } from "node:timers/promises";
+import t from "tap";
+import { FakeClock } from "@triarch/time";
+import { ProviderCalls, type CallContext } from "../src/pools/provider-calls.ts";
+
+t.test("a machine with claims that one list omitted is looked for again, and never deleted", async (t) => {
+  const machine = { name: "m0", phase: "Deleting" } as const;
+  for (const [listed, kind] of [
+    [["m0"], "failed"],
+    [[], "succeeded"],
+  ] as const) {
+    const context: CallContext = {
+      provider: {
+        create: async () => undefined,
+        delete: async () => void t.fail("the machine was deleted"),
+        list: async () => listed,
+      },
+      timeoutMs: 1_000,
+      after: () => ({ [Symbol.dispose]: () => undefined }),
+      signal: new AbortController().signal,
+    };
+    const calls = new ProviderCalls(new FakeClock());
+    calls.ensureDeleted(machine, context, { mayDestroy: false });
+    await setImmediate();
+    t.equal(calls.stateOf(machine)?.kind, kind);
+  }
+});
