@@ -150,7 +150,7 @@ await t.test(`the hostpath driver on ${runtime}`, { skip, timeout }, async (t) =
   await holds("the node that returns releases the volume", async () => (await mountsOn("w2")).length === 0);
 
   t.comment("deleting the cluster leaves the data of a mounted volume");
-  await cluster.mustTriarch(["down", "--delete-data"]);
+  await cluster.mustTriarch(["down", "--delete-data", "--delete-volumes"]);
   const [file = ""] = (await readdir(dataDir, { recursive: true })).filter((path) => path.endsWith("part/f"));
   t.same([await readFile(join(dataDir, file), "utf8"), await mountsBelow(cluster.folder, { platform })], ["two\n", []]);
 });

@@ -140,6 +140,6 @@ await t.test("Velero", { skip, timeout }, async (t) => {
   await site.apply(namespace, onOwnDisk(disk));
   await site.run(namespace, "disk", "echo kept > /data/file");
   t.match((await mountsBelow(cluster.dataDir, { platform })).join(), "kubernetes.io~local-volume/disk");
-  await cluster.mustTriarch(["down", "--delete-data"]);
+  await cluster.mustTriarch(["down", "--delete-data", "--delete-volumes"]);
   t.same([await readFile(join(disk, "file"), "utf8"), await mountsBelow(cluster.folder, { platform })], ["kept\n", []]);
 });

@@ -72,7 +72,7 @@ t.test("from one k3s server on SQLite to three servers", { timeout, skip }, asyn
     t.pass("the released namespace serves the rows");
     await site.awaitRows(old.host, "hello");
     t.equal(await old.kubectl("-n", "shop", "get", "pods", "-o", "name"), before.pods, "the original is untouched");
-    await follow(s3, leave.replace("triarch down", "$& --delete-data"));
+    await follow(s3, leave.replace("triarch down", "$& --delete-data --delete-volumes"));
     t.match(await s3.run("ls /var/lib/rancher/k3s/storage/*"), "pg", "triarch deletes no adopted directory");
   });
 

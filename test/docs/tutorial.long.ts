@@ -55,7 +55,11 @@ async function newUser(t: Test): Promise<{ cwd: string; env: Record<string, stri
     TRIARCH_BASE_PORT: "26000",
   };
   t.teardown(async () => {
-    await runProgram(join(bin, "triarch"), ["down", "--delete-data"], { cwd, env, timeoutMs: downTimeoutMs });
+    await runProgram(join(bin, "triarch"), ["down", "--delete-data", "--delete-volumes"], {
+      cwd,
+      env,
+      timeoutMs: downTimeoutMs,
+    });
     await rm(folder, { recursive: true, force: true });
     await forgetCluster(top, dataDir);
   });

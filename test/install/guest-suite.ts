@@ -211,7 +211,9 @@ async function agentJoins(t: Test): Promise<void> {
   t.match(failed, { code: 1, stderr: /kubelet keeps exiting[^]*missing.crt[^]*the join was rolled back/ });
   t.equal(await guest.run("ls /etc/systemd/system | grep triarch"), "triarch-server.service");
   t.match(await guest.run(command), "The agent second is ready");
-  await guest.run("triarch service uninstall agent; triarch down --data-dir /var/lib/second --delete-data");
+  await guest.run(
+    "triarch service uninstall agent; triarch down --data-dir /var/lib/second --delete-data --delete-volumes",
+  );
   await guest.run("ip address del 10.0.2.16/32 dev lo");
   await kubectl("delete", "node", "second");
 }
@@ -231,7 +233,7 @@ async function upgrade(t: Test): Promise<void> {
 }
 
 async function removal(t: Test): Promise<void> {
-  await guest.run("triarch service uninstall; triarch down --data-dir /var/lib/triarch --delete-data");
+  await guest.run("triarch service uninstall; triarch down --data-dir /var/lib/triarch --delete-data --delete-volumes");
   const leftOvers = `docker ps -aq; ctr -n k8s.io containers list -q; iptables-save | grep -E 'KUBE|TRIARCH' || true
     grep triarch /proc/mounts || true; ls -d /var/lib/triarch /var/cache/triarch 2>/dev/null || true`;
   t.equal(await guest.run(leftOvers), "");

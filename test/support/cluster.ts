@@ -126,7 +126,7 @@ export class TestCluster {
   /** Removes the cluster and its data, also if it was only partly created. */
   async destroy(): Promise<void> {
     this.#resident.close();
-    const { exitCode, stderr } = await this.triarch(["down", "--delete-data"]);
+    const { exitCode, stderr } = await this.triarch(["down", "--delete-data", "--delete-volumes"]);
     if (exitCode !== 0 && !stderr.includes("there is no cluster")) throw new Error(`down failed: ${stderr}`);
     await rm(this.folder, { recursive: true, force: true });
     await forgetCluster(top, this.dataDir);

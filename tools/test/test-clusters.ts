@@ -62,7 +62,7 @@ export async function takeDownLeftOvers(top: string): Promise<readonly string[]>
   const lines: string[] = [];
   for (const { dataDir, folder, ownerPid } of await registeredClusters(top)) {
     if (isAlive(ownerPid)) continue;
-    const args = [triarchProgram(top), "down", "--delete-data", "--data-dir", dataDir];
+    const args = [triarchProgram(top), "down", "--delete-data", "--delete-volumes", "--data-dir", dataDir];
     const { exitCode, stderr } = await tryCommand(process.execPath, args, { timeoutMs: downTimeoutMs, platform });
     const outcome = exitCode === 0 || stderr.includes("there is no cluster") ? "taken down" : stderr.trim().slice(-500);
     lines.push(`a test left the cluster in ${dataDir}: ${outcome}`);

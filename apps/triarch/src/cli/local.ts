@@ -36,7 +36,8 @@ export function registerLocalCommands(platform: Platform, program: Command): voi
     .command("down")
     .description("stop the local cluster, or the server or agent in --data-dir, and remove its containers")
     .addOption(new Option("--data-dir <dir>", "data directory of the cluster or host").default(localDataDir))
-    .option("--delete-data", "also delete its data directory")
+    .option("--delete-data", "also delete its data directory; fails and deletes nothing if that holds volumes")
+    .option("--delete-volumes", "with --delete-data: also delete the volumes in it, which may be the only copies")
     .option("-y, --yes", "do not prompt before deleting a server that the quorum needs")
     .action(lazy(platform, async () => (await import("../commands/down.ts")).downCommand));
 

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { volumeFolder } from "@triarch/apimachinery";
 import { isCode } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 
@@ -50,11 +49,4 @@ async function isBusyAfter(removal: Promise<void>): Promise<boolean> {
     if (isCode(error, "EBUSY")) return true;
     throw error;
   }
-}
-
-/** The folders outside a kubelet's data directory in which it has kept volumes. Their disks are not touched. */
-export async function outsideVolumeFolders({ files }: Platform, kubeletDir: string): Promise<readonly string[]> {
-  const folder = join(kubeletDir, volumeFolder.links);
-  const links = await files.readdir(folder).catch(() => []);
-  return (await Promise.all(links.map((link) => files.readlink(join(folder, link)).catch(() => [])))).flat();
 }

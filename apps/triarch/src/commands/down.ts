@@ -1,20 +1,31 @@
 import { cleanUpNodes, quorumRisk } from "@triarch/host/internal";
-import { requireDataDirectory, topologyOf, startCommands, type DirectoryOf } from "@triarch/host-files/internal";
-import { OperationError, printable } from "@triarch/reporting";
+import {
+  heldVolumes,
+  linkedVolumeRoots,
+  requireDataDirectory,
+  topologyOf,
+  startCommands,
+  type DirectoryOf,
+} from "@triarch/host-files/internal";
+import { OperationError, printable, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { sudoKubeconfigPath, takeDown } from "@triarch/local-cluster";
 import { SupervisorClient } from "@triarch/supervisor/internal";
 import { terminalProgress } from "../output/progress.ts";
 import { promptToContinue } from "../output/prompt.ts";
-import { deleteData, outsideVolumeFolders } from "./delete-data.ts";
+import { deleteData } from "./delete-data.ts";
+import { onlyCopyError } from "./only-copy.ts";
 
 export interface DownOptions {
   readonly dataDir: string;
   readonly deleteData?: boolean;
+  readonly deleteVolumes?: boolean;
   readonly yes?: boolean;
 }
 
 export async function downCommand(platform: Platform, options: DownOptions): Promise<number> {
+  if (options.deleteVolumes === true && options.deleteData !== true)
+    throw usageError("--delete-volumes needs --delete-data", "add it; nothing was changed");
   const progress = terminalProgress(platform);
   const directory = await requireDataDirectory(options.dataDir, ["local", "server", "agent"], { platform });
   const { kind, spec, paths } = directory;
@@ -24,8 +35,11 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
     kind === "local" ? takeDown(spec, paths, { platform }) : cleanUpNodes(topologyOf(directory), { platform }),
   );
   if (options.deleteData === true) {
+    // Now that the kubelet has stopped, no volume can appear after the check.
+    const held = options.deleteVolumes === true ? [] : await heldVolumes(paths.root, { platform });
+    if (held.length > 0) throw onlyCopyError(held, { root: paths.root, startCommand: startCommands[kind] });
     const { workers } = topologyOf(directory);
-    const outside = await Promise.all(workers.map(({ dataDir }) => outsideVolumeFolders(platform, dataDir)));
+    const outside = await Promise.all(workers.map(({ dataDir }) => linkedVolumeRoots(dataDir, { platform })));
     const kept = await progress.step(
       "Deleting data",
       () => deleteData(platform, paths.root),
@@ -33,7 +47,7 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
     );
     for (const folder of kept.linked)
       platform.console.error(`warning: only the link to ${folder} was deleted; its data stays`);
-    for (const folder of outside.flat())
+    for (const folder of outside.flat().filter((path) => !path.startsWith(`${paths.root}/`)))
       platform.console.error(`warning: the volumes in ${folder} stay; delete that folder if you no longer need them`);
     for (const folder of kept.mounted) platform.console.error(`warning: ${folder} is a mount point; its data stays`);
     if (kind === "local") await platform.files.rm(sudoKubeconfigPath(paths), { force: true });

@@ -125,3 +125,4 @@ export {
 } from "./credentials/keyring-files.ts";
 export { nodeFailoverMs } from "./settings/node-failover.ts";
 export { isPackedRegistryFile, packRegistryFile, withPackedRegistryFile } from "./settings/private-registry.ts";
+export { heldVolumes, linkedVolumeRoots, type HeldVolume } from "./specs/held-volumes.ts";

@@ -21,6 +21,8 @@ export type FailureCode =
   | "wrongDirectory"
   | "missingCredentials"
   | "unfinished"
+  /** The operation would delete the only copy of a claim. */
+  | "onlyCopy"
   // The machine and its processes
   | "hostCheckFailed"
   | "portInUse"

@@ -15,6 +15,7 @@ const promises = [
   "no silent substitute",
   "ready is true",
   "the host",
+  "data",
 ] as const;
 export type PromiseName = (typeof promises)[number];
 

@@ -19,6 +19,8 @@ export interface StatusProblem {
     | "podsWaiting"
     | "nodeUnfenceable"
     | "volumeMissing"
+    | "volumeFillsDisk"
+    | "machineKept"
     | "rolloutFailed"
     | "rolloutStuck"
     | "rotationHeld"

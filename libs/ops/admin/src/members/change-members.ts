@@ -61,7 +61,7 @@ export async function removeMember(
         "run `triarch down --delete-data` on the removed host",
       );
     if (cluster !== undefined)
-      return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId));
+      return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId), options.progress);
     await removeBareMember(platform, nameOrId, options);
   }
   // The endpoints are read again, without the removed master.

@@ -5,15 +5,23 @@ import { hostRecordName, revokedRecord } from "@triarch/auth/internal";
 import { retry, type RetryPolicy, type Timers } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client/internal";
 import { recordOf, recordSecret } from "@triarch/enrollment";
-import { OperationError } from "@triarch/reporting";
+import { OperationError, type Progress } from "@triarch/reporting";
 import { SupervisorClient } from "@triarch/supervisor/internal";
 import { ignoreNotFound, isTransient } from "../cluster/objects.ts";
+import { leftClaimsNote } from "./left-claims.ts";
 
 /** The removed server may write its own record at the same moment, or receive a request while it stops. */
 const throughRemoval: RetryPolicy = { attemptsMax: 10, pauseMs: 250, isTransient };
 
-/** Removes the member and its Node, which frees its name and address, and revokes its kubelet's certificate. */
-export async function removeServer(cluster: ClusterConnection, { id, name }: MemberView): Promise<ClusterView> {
+/**
+ * Removes the member and its Node, which frees its name and address, and revokes its kubelet's certificate.
+ * It deletes no file and no claim, so the host has its volumes again if it rejoins.
+ */
+export async function removeServer(
+  cluster: ClusterConnection,
+  { id, name }: MemberView,
+  progress?: Pick<Progress, "note">,
+): Promise<ClusterView> {
   const { directory } = cluster;
   const others = cluster.servers.filter((server) => server.name !== name);
   if (others.length === 0)
@@ -24,17 +32,24 @@ export async function removeServer(cluster: ClusterConnection, { id, name }: Mem
     });
   const access = MemberAccess.of({ ...cluster, servers: others });
   await access.remove(id);
-  if (name !== "") await revokeHost(cluster, name);
+  if (name !== "") await revokeHost(cluster, name, progress);
   // It also refreshes periodically and at its start.
   if (directory !== undefined)
     await new SupervisorClient(directory.paths, { platform: cluster.platform }).refresh().catch(() => undefined);
   return access.viewAfterChange();
 }
 
-async function revokeHost({ connect }: ClusterConnection, name: string): Promise<void> {
+async function revokeHost(
+  { connect }: ClusterConnection,
+  name: string,
+  progress?: Pick<Progress, "note">,
+): Promise<void> {
   const client = await connect("triarch-member", 30_000);
   try {
     await removeHostObjects(client, name);
+    // The removal is complete, and `triarch status` names them too.
+    const note = await leftClaimsNote(client, name).catch(() => undefined);
+    if (note !== undefined) progress?.note(note);
   } finally {
     await client.close();
   }

@@ -23,6 +23,8 @@ import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/o
 import { droppedRotation } from "../cluster/rotation-turn.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 import { readServedRelease, type ServedReleaseReport } from "./served-release.ts";
+import { fillingClaimsOf } from "./filling-claims.ts";
+import { readKeptMachines } from "./kept-machines.ts";
 import { readVolumeProblems } from "./volume-problems.ts";
 
 /** A join requires the clocks to agree this well. */
@@ -37,6 +39,8 @@ export interface NodeStatus {
   readonly networkProblem?: string;
   /** The conditions, such as DiskPressure, that are true. Absent if none is. */
   readonly pressures?: readonly string[];
+  /** While it has DiskPressure: the claims that fill its disk, each with its size. Absent if none does. */
+  readonly fillingClaims?: readonly string[];
   /** What its kubelet cannot import or pull, with remedies. Absent if there is nothing. */
   readonly imageProblems?: readonly string[];
   readonly internalIp: string;
@@ -69,7 +73,7 @@ export interface ApiStatus {
 }
 
 export async function readApiStatus(platform: Platform, client: KubeClient): Promise<ApiStatus> {
-  const [status, hosts, cluster, manifests, volumeProblems, release] = await Promise.all([
+  const [status, hosts, cluster, manifests, volumeProblems, keptMachines, release] = await Promise.all([
     readLeasesAndNodes(platform, client),
     readHosts(client),
     readClusterObject(client),
@@ -79,6 +83,9 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
     ]),
     readVolumeProblems(client).catch((error: unknown): StatusProblem[] => [
       { code: "readFailed", message: `cannot read the PersistentVolumes: ${messageOf(error)}` },
+    ]),
+    readKeptMachines(client).catch((error: unknown): StatusProblem[] => [
+      { code: "readFailed", message: `cannot read the NodePools: ${messageOf(error)}` },
     ]),
     readServedRelease(client),
   ]);
@@ -97,7 +104,7 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
     rollout,
     droppedRotation: droppedRotation(cluster),
     manifests,
-    volumeProblems,
+    volumeProblems: [...volumeProblems, ...keptMachines],
     release,
   };
 }
@@ -182,11 +189,13 @@ function nodeStatus(platform: Platform, node: Node, lease: Lease | undefined): N
   const pressures = ["DiskPressure", "MemoryPressure", "PIDPressure"].filter((type) =>
     status?.conditions?.some((condition) => condition.type === type && condition.status === "True"),
   );
+  const fillingClaims = pressures.includes("DiskPressure") ? fillingClaimsOf(node) : [];
   return {
     name: metadata?.name ?? "",
     ready: readiness === "True" && !isSilent,
     ...(!isSilent && message.startsWith(networkNotReadyMessage) && { networkProblem: message }),
     ...(pressures.length > 0 && { pressures }),
+    ...(fillingClaims.length > 0 && { fillingClaims }),
     ...(imageProblems && { imageProblems }),
     internalIp: hostAddresses(node)[0] ?? "",
     podCidr: spec?.podCIDR ?? "",

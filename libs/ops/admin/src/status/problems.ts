@@ -10,6 +10,7 @@ import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
 import { backupProblems } from "../backup-state/snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
+import { fillingProblems } from "./filling-claims.ts";
 
 /** Orders the problems: this machine, the store, the hosts, and then those that are not urgent. */
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
@@ -25,6 +26,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...unregisteredProblems(facts),
     ...nodeProblems(facts),
     ...failoverProblems(facts.api?.nodes ?? []),
+    ...fillingProblems(facts.api?.nodes ?? []),
     ...(facts.api?.volumeProblems ?? []),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),

@@ -21,6 +21,8 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   nodeNotReady: `${troubleshooting}#a-node-is-not-ready`,
   podsWaiting: "docs/guides/node-failover.md#when-nothing-moves",
   nodeUnfenceable: "docs/guides/node-failover.md#turn-it-on",
+  volumeFillsDisk: "docs/guides/storage.md#a-volume-fills-the-disk",
+  machineKept: "docs/guides/node-pools.md#machines-with-volumes",
   volumeMissing: "docs/guides/storage.md#a-volume-is-missing",
   rolloutFailed: "docs/guides/administration.md#shared-settings",
   rolloutStuck: "docs/guides/administration.md#shared-settings",

@@ -90,7 +90,7 @@ async function requestJoin(host: InstalledHost, apiUrl: string, token: JoinToken
   if ([spec.clusterId, spec.incarnation?.clusterId].includes(response.clusterId)) return response;
   await callServer(server, "abort", { body: { name, secret }, platform: host.platform }).catch(() => undefined); // The reservation also expires.
   throw new OperationError("wrongCluster", `${apiUrl} belongs to another cluster than ${name}`, {
-    remedy: `to move there, erase this server and its volumes with \`triarch down --data-dir ${paths.root} --delete-data\`, and join without --rejoin`,
+    remedy: `to move there, erase this server and its volumes with \`triarch down --data-dir ${paths.root} --delete-data --delete-volumes\`, and join without --rejoin`,
   });
 }
 

@@ -1,6 +1,6 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
 import { join } from "node:path";
-import { mayBeBehindNat } from "@triarch/host-files/internal";
+import { heldVolumes, mayBeBehindNat } from "@triarch/host-files/internal";
 import { typedSettings } from "@triarch/host-plan";
 import { watchShutdown } from "@triarch/machine/internal";
 import { messageOf } from "@triarch/reporting";
@@ -142,6 +142,8 @@ function handOverAtShutdown(host: InstalledHost, logger: Logger, signal: AbortSi
 /** @returns whether the cluster has no member that needs this host's data */
 async function withdraw(host: InstalledHost, logger: Logger): Promise<boolean> {
   try {
+    // Its kubelet may have run pods already. The same command resumes the join.
+    if ((await heldVolumes(host.paths.root, { platform: host.platform })).length > 0) return false;
     return host.spec.role === "agent" || (await (await import("./withdraw.ts")).withdrawLearner(host));
   } catch (error) {
     logger.error({ error }, `cannot roll back the join; run the command again to resume it: ${messageOf(error)}`);

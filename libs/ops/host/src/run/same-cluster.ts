@@ -20,7 +20,7 @@ export async function requireSameCluster(
     await discoverCa(joinUrl, publicKeyPin(caPem), { platform });
   } catch (cause) {
     if (!hasFailed(cause, "wrongCluster")) return;
-    const move = `to move there, erase this ${role} and its volumes with \`triarch down --data-dir ${root} --delete-data\`, and join again`;
+    const move = `to move there, erase this ${role} and its volumes with \`triarch down --data-dir ${root} --delete-data --delete-volumes\`, and join again`;
     const remedy = role === "server" ? `if that cluster was restored from this one, add --rejoin; ${move}` : move;
     const message = `${root} already holds a host of a cluster, and ${joinUrl} has other CAs; nothing was changed`;
     throw new OperationError("wrongCluster", message, { remedy, cause });

@@ -13,6 +13,7 @@ import { membership } from "./membership.ts";
 import { misuse } from "./misuse.ts";
 import { nodeAccidents } from "./node-accidents.ts";
 import { nodeCommands } from "./node-commands.ts";
+import { onlyCopy } from "./only-copy.ts";
 import { operatingSystem } from "./operating-system.ts";
 import { pools } from "./pools.ts";
 import { recoveryKeys } from "./recovery-keys.ts";
@@ -41,7 +42,7 @@ export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
 );
 
 /** Only the seeds from `firstOpenSeed` on have them. */
-export const laterKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries(identity));
+export const laterKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries({ ...identity, ...onlyCopy }));
 
 export const labKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries(operatingSystem));
 

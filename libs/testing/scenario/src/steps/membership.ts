@@ -1,3 +1,4 @@
+import { messageOf } from "@triarch/base";
 import type { Host } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { command, serverRoles, type Context } from "./step-kind.ts";
@@ -85,7 +86,11 @@ export async function removeAgent({ site, operate }: Operator, agent: Host): Pro
   site.hosts.delete(agent);
   site.model.revoked.set(`the certificate of ${agent.name}`, { certificates });
   await agent.stop();
-  await agent.triarch("down", "--data-dir=data", "--delete-data");
+  const down = ["down", "--data-dir=data", "--delete-data"];
+  await agent.triarch(...down).catch((error: unknown) => {
+    if (!messageOf(error).includes("--delete-volumes")) throw error;
+    return agent.triarch(...down, "--delete-volumes");
+  });
 }
 
 /** Runs the command on `server`. */
