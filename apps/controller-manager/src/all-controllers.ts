@@ -40,6 +40,7 @@ import { taintEvictionController } from "./controllers/taint-eviction.ts";
 import { csrApprovingController, csrCleanerController, csrSigningController } from "./credentials/csr-controllers.ts";
 import { serviceAccountTokenController, tokenCleanerController } from "./credentials/token-controllers.ts";
 import { podCertificateRequestCleaner, servingTrustBundleController } from "./credentials/trust-controllers.ts";
+import { machinesOffController } from "./failover/machines-off.ts";
 import { nodeFailoverController } from "./failover/node-failover.ts";
 import { successorGateController } from "./failover/successor-gate.ts";
 import { witnessRosterController } from "./failover/witness-roster.ts";
@@ -90,6 +91,7 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "node-controller", build: taintEvictionController },
   { account: "node-controller", build: nodeFailoverController },
   { account: "node-controller", build: successorGateController },
+  { account: "node-controller", build: machinesOffController },
   { account: "node-controller", build: witnessRosterController },
   { account: "pod-garbage-collector", build: podGarbageCollector },
   { account: "resource-claim-controller", build: podClaimsController },

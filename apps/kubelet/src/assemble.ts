@@ -12,6 +12,7 @@ import {
 import { messageOf } from "@triarch/base";
 import { createEventRecorder, resourceRefs } from "@triarch/client/internal";
 import { AddressReservations, HostPortFile } from "@triarch/cni";
+import { holderAnnotation } from "@triarch/failover";
 import type { Informer, SharedInformer } from "@triarch/informer/internal";
 import { PodCgroups } from "@triarch/machine/internal";
 import type { Platform } from "@triarch/platform";
@@ -32,9 +33,11 @@ import { RuntimeHandlers } from "./node/runtime-handlers.ts";
 import type { PodContext } from "./pods/pod-context.ts";
 import { removeFenceFiles } from "./pods/fence-files.ts";
 import { orderShutdown } from "./pods/fence-shutdown.ts";
+import { HolderKey } from "./pods/holder-key.ts";
 import { HostPortPublisher } from "./pods/host-port-publisher.ts";
 import { PodAddresses } from "./pods/pod-addresses.ts";
 import { PodFence } from "./pods/pod-fence.ts";
+import { PodHolder } from "./pods/pod-holder.ts";
 import type { StatusReporter } from "./pods/status-reporter.ts";
 import { parseThresholds, reservedBy, type Threshold } from "./resources/eviction-plan.ts";
 import { hugePagePools } from "./resources/huge-page-pools.ts";
@@ -92,7 +95,9 @@ export async function assemble(
   });
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultEvictionThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
+  const key = await HolderKey.open(platform, options);
   const annotations = {
+    [holderAnnotation]: key.id,
     [localPath.rootAnnotation]: directories.localPath,
     [managedAttachAnnotation]: "true",
     ...(options.localStoragePath && { [volumeFolder.hostAnnotation]: options.localStoragePath }),
@@ -175,6 +180,7 @@ export async function assemble(
     volumes,
     setUpHollowVolumes: isReal ? undefined : hollowVolumes(localVolumes, api.persistentVolumes),
     fence,
+    holder: new PodHolder({ ...options, timers: platform.timers, key, volumes: api.persistentVolumes.lister }),
     hostPorts: isReal ? hostPortPublisher(platform, options) : undefined,
     addresses: isReal ? podAddresses(platform, options) : undefined,
     cgroups,

@@ -32,6 +32,7 @@ export interface Options extends ComponentFlags, ConfigFlags, HousekeepingFlags,
   readonly devicePluginDir?: string;
   readonly csiRootDir?: string;
   readonly guardDir?: string;
+  readonly stopPods?: boolean;
   readonly proxyStateDir?: string;
   readonly shutdownGracePeriod?: number;
   readonly deletedVolumeRetention?: number;
@@ -116,6 +117,7 @@ export function kubeletCommand(platform: Platform): Command {
       "the --state-dir of the kube-proxy that serves hostPorts (default: portmap does)",
     )
     .option("--guard-dir <folder>", "the --state-dir of the node's guard (default: no node failover)")
+    .addOption(new Option("--stop-pods", "stop every pod of the node, and exit").hideHelp())
     .option("--max-pods <count>", "maximum number of pods", "110")
     .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
     .option("--cni-plugin-dir <list>", `folders of CNI plugins on Docker (default: ${cniPluginDirs.join(",")})`)

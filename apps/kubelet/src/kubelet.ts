@@ -48,7 +48,9 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   const common = { client, clock, rng, logger };
   const ownPods = { fieldSelector: `spec.nodeName=${nodeName}` };
   const ownNode = { fieldSelector: `metadata.name=${nodeName}` };
-  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods }, { platform });
+  // After a restore, pods on every node wait for this one's report.
+  const onListed = (): void => context.holder.reportAgain();
+  const pods = createInformer<Pod>({ ...common, ref: resourceRefs.pods, select: ownPods, onListed }, { platform });
   const nodes = createInformer<Node>({ ...common, ref: resourceRefs.nodes, select: ownNode }, { platform });
   const services = createInformer<Service>({ ...common, ref: resourceRefs.services }, { platform });
   const volumes = createInformer<PersistentVolume>(
@@ -74,6 +76,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     metrics,
     isolatedFiles,
   });
+  resources.defer(() => context.holder.close());
   resources.defer(() => context.fence?.close());
   resources.defer(() => context.fence?.stopIfShuttingDown());
   resources.defer(() => context.health.close());

@@ -7,6 +7,7 @@ import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import { runKubelet } from "./kubelet.ts";
 import { markRootDir } from "./node/root-dir-marker.ts";
 import { createNetworkCheck, createRuntime, logDirOf } from "./runtime-choice.ts";
+import { stopAllPods } from "./stop-all-pods.ts";
 
 /** The reader of the configuration is loaded only if there is one. */
 async function credentialProvidersOf(platform: Platform, options: Options): Promise<readonly ProviderConfig[]> {
@@ -100,7 +101,9 @@ export async function main(platform: Platform): Promise<void> {
   const command = kubeletCommand(platform);
   const start = async (_given: Options, component: Component): Promise<void> => {
     for (const warning of await completeFlags(platform, command)) component.logger.warn({}, warning);
-    await run(command.opts<Options>(), component);
+    const options = command.opts<Options>();
+    if (options.stopPods !== true) return run(options, component);
+    await stopAllPods(await createRuntime(platform, options), component.logger);
   };
   await runComponent(command, start, {
     platform,

@@ -12,6 +12,7 @@ import { SyncHealth } from "../src/model/sync-health.ts";
 import { NodeAgent, type NodeAgentOptions } from "../src/node/node-agent.ts";
 import { machineFacts } from "../src/node/node-status.ts";
 import type { PodContext } from "../src/pods/pod-context.ts";
+import { PodHolder, type PodHolderOptions } from "../src/pods/pod-holder.ts";
 import { PodManager } from "../src/pods/pod-manager.ts";
 import { runProbe } from "../src/probes/probe-check.ts";
 import { ProbeManager } from "../src/probes/probe-manager.ts";
@@ -100,6 +101,7 @@ async function started(t: Test) {
       timers: time,
       files: { readFile: () => Promise.reject(new Error("none")) },
     },
+    holder: new PodHolder({ ...common, volumes: { byIndex: () => [] } } as unknown as PodHolderOptions),
     isSynced: () => true,
     node: { nodeName: "n", hostIp: "192.0.2.1", allocatable: facts },
     dns: { domain: "test" },

@@ -32,15 +32,20 @@ export function taintEvictionController(context: ControllerContext): Controller 
   const recorder = context.recorder("taint-eviction-controller");
   /** Pods that tolerate a taint for a limited time, with the wall time when they were first seen. One entry per pod. */
   const waiting = new Map<string, { readonly uid: string; readonly sinceMs: number }>();
-  const lostPods = context.options.nodeFailoverMs === undefined ? undefined : new LostPods(context);
+  const lostPods = new LostPods(context);
 
   /**
    * A pod that must not run twice leaves an unreachable node only through node failover. A node that is not ready may
    * still be able to stop it, and the gate holds its successor back. No gate does that for a pod that is fenced in place.
    */
+  function awaitsProof(pod: Pod, node: Node): boolean {
+    if (context.options.nodeFailoverMs === undefined || !lostPods.needsProof(pod)) return false;
+    return nodeReadiness(node) !== "False" || isFencedInPlace(pod);
+  }
+
   function seenBy(pod: Pod, node: Node | undefined): Node | undefined {
-    if (node === undefined || nodeReadiness(node) === "True" || lostPods?.needsProof(pod) !== true) return node;
-    if (nodeReadiness(node) === "False" && !isFencedInPlace(pod)) return node;
+    if (node === undefined || nodeReadiness(node) === "True") return node;
+    if (!awaitsProof(pod, node) && !lostPods.wouldComeBack(pod, node)) return node;
     const taints = noExecuteTaints(node).filter(({ key }) => key !== unreachableKey && key !== notReadyKey);
     return { ...node, spec: { ...node.spec, taints } };
   }

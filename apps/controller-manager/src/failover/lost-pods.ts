@@ -1,8 +1,9 @@
 // The pods of a lost machine, and the two ways in which they leave it.
-import type { Node, PersistentVolume, Pod, Toleration } from "@triarch/apimachinery";
+import { tolerates, type Node, type PersistentVolume, type Pod, type PodSpec } from "@triarch/apimachinery";
 import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
 import {
   claimKey,
+  claimsOf,
   exclusiveClaims,
   hasDefaultToleration,
   isFencedInPlace,
@@ -14,6 +15,7 @@ import {
 } from "@triarch/failover";
 import { objectKey, splitKey, type Lister } from "@triarch/informer/internal";
 import { controllerOf, disruptionConditions, hasEnded, nameOf } from "@triarch/reconcile";
+import { canRunElsewhere, isPinnedByName } from "@triarch/scheduling";
 import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";
 import { markNotReady } from "../toolkit/pod-readiness.ts";
@@ -21,12 +23,14 @@ import { markNotReady } from "../toolkit/pod-readiness.ts";
 export interface PodsByMobility extends Readonly<
   Record<Extract<Mobility, "replaced" | "fenced" | "local">, readonly Pod[]>
 > {
-  /** All that must not run twice, and do not move. */
+  /** All that must not run twice, and are not fenced for a move. */
   readonly staying: readonly Pod[];
+  /** Of any mobility: those whose successor could run only on this node. */
+  readonly tied: ReadonlySet<Pod>;
 }
 
 interface Owner extends KubeObject {
-  readonly spec?: { readonly template?: { readonly spec?: { readonly tolerations?: readonly Toleration[] } } };
+  readonly spec?: { readonly template?: { readonly spec?: PodSpec } };
 }
 
 const ownerRefs: readonly ResourceRef[] = [
@@ -41,6 +45,7 @@ export const unreachableKey = "node.kubernetes.io/unreachable";
 export class LostPods {
   readonly #context: ControllerContext;
   readonly #pods: Lister<Pod>;
+  readonly #nodes: Lister<Node>;
   readonly #volumesOf: (claim: string) => readonly PersistentVolume[];
   readonly #owners: ReadonlyMap<string, Lister<Owner>>;
   readonly #recorder: ReturnType<ControllerContext["recorder"]>;
@@ -49,6 +54,7 @@ export class LostPods {
     const { informers } = context;
     this.#context = context;
     this.#pods = informers.get<Pod>(resourceRefs.pods).lister;
+    this.#nodes = informers.get<Node>(resourceRefs.nodes).lister;
     this.#volumesOf = informers.index<PersistentVolume>(
       resourceRefs.persistentVolumes,
       "bound-claim",
@@ -64,7 +70,21 @@ export class LostPods {
     const pods = this.#pods.byIndex(nodeIndex, nameOf(node)).filter((pod) => !hasEnded(pod) || isMarked(pod));
     const { replaced = [], fenced = [], local = [] } = Object.groupBy(pods, (pod) => this.#mobilityOf(pod));
     const staying = pods.filter((pod) => !fenced.includes(pod) && !this.mayRunTwice(pod));
-    return { replaced, fenced, local, staying };
+    const tied = new Set(pods.filter((pod) => !this.#canRunElsewhere(pod, node)));
+    return { replaced, fenced, local, staying, tied };
+  }
+
+  /** Whether its controller would put a successor on the same lost node, where that would be evicted in its turn. */
+  wouldComeBack(pod: Pod, node: Node): boolean {
+    if (controllerOf(pod) === undefined || controllerOf(pod)?.kind === "DaemonSet") return false;
+    if (isPinnedByName(pod, this.#templateOf(pod))) return true;
+    return acceptsLostNodes(pod) && !this.#canRunElsewhere(pod, node);
+  }
+
+  /** Whether node failover cuts its toleration short. The scheduler may have bound it knowing of the loss, and would again. */
+  leavesEarly(pod: Pod): boolean {
+    if (acceptsLostNodes(pod) && pod.status?.startTime === undefined) return false;
+    return hasDefaultToleration(pod, this.#templateOf(pod)?.tolerations);
   }
 
   /** Whether a controller could start a successor that must not run beside it, even if it is not meant to move. */
@@ -88,12 +108,6 @@ export class LostPods {
     await Promise.all([...fenced, ...staying].filter(isMarked).map((pod) => this.move(pod)));
   }
 
-  hasDefaultToleration(pod: Pod): boolean {
-    const { kind = "", name } = controllerOf(pod) ?? {};
-    const owner = this.#owners.get(kind)?.get(`${pod.metadata?.namespace}/${name}`);
-    return hasDefaultToleration(pod, owner?.spec?.template?.spec?.tolerations);
-  }
-
   /** The pod is terminating until its node returns, and its controller replaces it at once. */
   evict(pod: Pod): Promise<void> {
     return this.#delete(pod, {}, undefined);
@@ -107,6 +121,16 @@ export class LostPods {
   /** For a pod that is fenced in place. As in `move`, a kubelet that claims the pod first makes the write fail. */
   markStopped(pod: Pod): Promise<void> {
     return markNotReady(this.#context, this.#recorder, pod, { resourceVersion: pod.metadata?.resourceVersion });
+  }
+
+  #templateOf(pod: Pod): PodSpec | undefined {
+    const { kind = "", name } = controllerOf(pod) ?? {};
+    return this.#owners.get(kind)?.get(`${pod.metadata?.namespace}/${name}`)?.spec?.template?.spec;
+  }
+
+  #canRunElsewhere(pod: Pod, node: Node): boolean {
+    const volumes = claimsOf(pod).flatMap(this.#volumesOf);
+    return canRunElsewhere(pod, { node, allNodes: () => this.#nodes.list(), volumes, template: this.#templateOf(pod) });
   }
 
   /** The kubelet may know a volume that this cache lacks, and keep the pod running for it. */
@@ -148,6 +172,10 @@ export class LostPods {
     const options = { preconditions: { uid }, ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }) };
     await client.delete(resourceRefs.pods, key, options).catch(ignore(404, 409));
   }
+}
+
+function acceptsLostNodes({ spec }: Pod): boolean {
+  return tolerates(spec?.tolerations ?? [], { key: unreachableKey, effect: "NoSchedule" });
 }
 
 function isMarked(pod: Pod): boolean {

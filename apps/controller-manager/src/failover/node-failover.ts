@@ -1,14 +1,17 @@
 // Moves the pods of a lost machine, and says what cannot move (ADR 23).
-import type { Node, Pod } from "@triarch/apimachinery";
+import type { Lease, Node, Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client/internal";
 import {
   conditionOf,
   failoverCondition,
+  holderRecordOf,
   isFencedInPlace,
   mayBecomeFenced,
   planCondition,
   planFlappingTaint,
+  podKeyOf,
   type Commitment,
+  type HeldPod,
   type Outcome,
 } from "@triarch/failover";
 import { objectKey } from "@triarch/informer/internal";
@@ -19,9 +22,11 @@ import {
   noExecuteTaints,
   planTaintEviction,
   planNodeHealth,
+  uidOf,
 } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { Fencing, type FencingState } from "./fencing.ts";
+import { HolderRecords } from "./holder-records.ts";
 import { LostPods, unreachableKey, type PodsByMobility } from "./lost-pods.ts";
 import { NodeSilence, suspicionMs } from "./node-silence.ts";
 
@@ -38,6 +43,8 @@ export function nodeFailoverController(context: ControllerContext): Controller {
   const silence = new NodeSilence(context);
   const fencing = new Fencing(context, silence);
   const lostPods = new LostPods(context);
+  const records = new HolderRecords(context);
+  const allPods = informers.get<Pod>(resourceRefs.pods);
 
   async function reconcile(name: string): Promise<number | void> {
     const node = nodes.lister.get(name);
@@ -48,12 +55,26 @@ export function nodeFailoverController(context: ControllerContext): Controller {
     }
     if (nodeFailoverMs !== undefined) return follow(node, nodeFailoverMs);
     const pods = nodeReadiness(node) === "Unknown" ? lostPods.of(node) : undefined;
-    await report(
-      node,
-      pods?.local.length ? { reason: "Off", unproven: [], local: pods.local.map(objectKey) } : undefined,
-      pods,
-    );
+    const names = pods && waitingNames(node, pods, [...pods.fenced, ...pods.staying], []);
+    const isWaiting = names !== undefined && Object.values(names).some((list) => list.length > 0);
+    await report(node, isWaiting ? { reason: "Off", unproven: [], ...names } : undefined, pods);
     if (failoverCondition(node) !== undefined) return slowPollMs;
+  }
+
+  /**
+   * @param unfenced the pods that no proof will remove
+   * @param released by the proof, although the cached record still lists them
+   */
+  function waitingNames(node: Node, pods: PodsByMobility, unfenced: readonly Pod[], released: readonly HeldPod[]) {
+    const isLeaving = (pod: Pod): boolean => isBeingDeleted(pod) && !pods.tied.has(pod);
+    const isGone = (held: HeldPod): boolean =>
+      allPods.lister.get(podKeyOf(held))?.metadata?.uid !== held.uid && !released.some(({ uid }) => uid === held.uid);
+    const gone = records.of(node).flatMap(({ record }) => record.pods.filter(isGone));
+    return {
+      local: pods.local.map(objectKey),
+      tied: [...pods.replaced, ...pods.fenced].filter((pod) => pods.tied.has(pod)).map(objectKey),
+      blocking: [...unfenced.filter(isLeaving).map(objectKey), ...gone.map(podKeyOf)],
+    };
   }
 
   async function follow(node: Node, failoverMs: number): Promise<number> {
@@ -74,37 +95,49 @@ export function nodeFailoverController(context: ControllerContext): Controller {
     const pods = lostPods.of(node);
     // The node controller adds the taint at the rate that the zone's health allows.
     const mayEvict = isLost && noExecuteTaints(node).some(({ key }) => key === unreachableKey);
-    const isDue = (pod: Pod): boolean => mayEvict && lostPods.hasDefaultToleration(pod);
+    const isDue = (pod: Pod): boolean => mayEvict && lostPods.leavesEarly(pod);
     const isOverdue = (pod: Pod): boolean =>
-      isBeingDeleted(pod) || planTaintEviction(pod, node, clock.nowMs(), clock.nowMs()).kind === "evict";
+      planTaintEviction(pod, node, clock.nowMs(), clock.nowMs()).kind === "evict";
     const hasStopped = (pod: Pod): boolean => proof.kind === "fenced" && isCovered(pod, proof.commitment);
-    const replaceable = pods.replaced.filter((pod) => !isBeingDeleted(pod) && lostPods.hasDefaultToleration(pod));
+    const isMobile = (pod: Pod): boolean => !pods.tied.has(pod);
+    const replaceable = pods.replaced.filter(
+      (pod) => isMobile(pod) && !isBeingDeleted(pod) && lostPods.leavesEarly(pod),
+    );
     if (mayEvict) await Promise.all(replaceable.map((pod) => lostPods.evict(pod)));
     const inPlace = pods.staying.filter(isFencedInPlace);
-    const leaving = [...pods.fenced.filter((pod) => isDue(pod) || isOverdue(pod)), ...inPlace.filter(isBeingDeleted)];
-    const moving = leaving.filter(hasStopped);
+    const fenced = pods.fenced.filter((pod) => isMobile(pod) || isBeingDeleted(pod));
+    const leaving = [
+      ...fenced.filter((pod) => isDue(pod) || isOverdue(pod)),
+      ...[...fenced, ...inPlace].filter(isBeingDeleted),
+    ];
+    const moving = [...new Set(leaving)].filter(hasStopped);
     const stillReady = [...pods.fenced.filter(isFencedInPlace), ...inPlace].filter(isReady);
     const marking = stillReady.filter((pod) => hasStopped(pod) && !moving.includes(pod));
+    const isProven = ({ uid, isFenced }: HeldPod): boolean =>
+      moving.some((pod) => uidOf(pod) === uid) ||
+      (isFenced && proof.kind === "fenced" && proof.commitment?.kept.includes(uid) === false);
+    const releases = records.of(node).map((cached) => ({ cached, proven: cached.record.pods.filter(isProven) }));
+    const released = releases.flatMap(({ proven }) => proven);
+    const hasWrites = moving.length + marking.length + released.length > 0;
     // Read after the pods: a node that returns later than this claims its pods, and the writes below then fail.
-    if (moving.length + marking.length > 0 && (await fencing.isStillFenced(nameOf(node))))
+    if (hasWrites && (await fencing.isStillFenced(nameOf(node)))) {
+      // Before the moves, so that a pod which only its object shows to be fenced is still there if this fails.
+      for (const { cached, proven } of releases) if (proven.length > 0) await records.release(cached, proven);
       await Promise.all([
         ...moving.map((pod) => lostPods.move(pod)),
         ...marking.map((pod) => lostPods.markStopped(pod)),
       ]);
+    }
     const unmarked = inPlace.filter((pod) => isReady(pod) && !hasStopped(pod));
-    const waiting = [...pods.fenced.filter((pod) => !moving.includes(pod)), ...unmarked];
-    const blocking = pods.staying.filter((pod) => isBeingDeleted(pod) && !isFencedInPlace(pod));
-    const names = {
-      unproven: waiting.map(objectKey),
-      local: pods.local.map(objectKey),
-      blocking: blocking.map(objectKey),
-    };
+    const waiting = [...fenced.filter((pod) => !moving.includes(pod)), ...unmarked];
+    const unfenced = pods.staying.filter((pod) => !isFencedInPlace(pod));
+    const names = { unproven: waiting.map(objectKey), ...waitingNames(node, pods, unfenced, released) };
     const hasStuckPods = proof.kind === "noProof" && Object.values(names).some((list) => list.length > 0);
     if (isLost || hasStuckPods) await report(node, { ...stageOf(proof, waiting.every(hasStopped)), ...names }, pods);
-    const hasWork = replaceable.length + marking.length + moving.length > 0 || pods.fenced.some(hasStopped);
+    const hasWork = replaceable.length > 0 || hasWrites || fenced.some(hasStopped);
     if (proof.kind === "pending" || !isLost || hasWork) return pollMs;
     // A witness may return, or pass on the node's token.
-    return waiting.length + pods.staying.length > 0 ? lateProofPollMs : slowPollMs;
+    return waiting.length + pods.staying.length + releases.length > 0 ? lateProofPollMs : slowPollMs;
   }
 
   async function markUnknown(node: Node, silentMs: number): Promise<void> {
@@ -135,12 +168,21 @@ export function nodeFailoverController(context: ControllerContext): Controller {
       for (const pod of pods?.local ?? [])
         warn(pod, "WaitingForMachine", `The pod waits for ${key.name}, which has its data`);
     if (outcome?.reason === "NoProof")
-      for (const pod of pods?.fenced ?? [])
+      for (const pod of pods?.fenced.filter((pod) => !pods.tied.has(pod)) ?? [])
         warn(pod, "NotFenced", `The pod may still run on ${key.name}: ${outcome.why}`);
   }
 
   const controller = queueController(context, "node-failover", { concurrency: 64, reconcile });
   nodes.onChange(({ object }) => controller.queue.add(nameOf(object)));
+  const followLost = (name = ""): void => {
+    if (nodeReadiness(nodes.lister.get(name) ?? {}) === "Unknown" && nodeFailoverMs === undefined)
+      controller.queue.add(name);
+  };
+  // With node failover, a lost node is polled.
+  allPods.onChange(
+    ({ type, object }) => (type === "deleted" || isBeingDeleted(object)) && followLost(object.spec?.nodeName),
+  );
+  informers.get<Lease>(resourceRefs.leases).onChange(({ object }) => followLost(holderRecordOf(object)?.node));
   return controller;
 }
 

@@ -30,7 +30,7 @@ export const unreachable = { key: "node.kubernetes.io/unreachable", operator: "E
 
 function prepare(informers: VirtualCluster["informers"]): void {
   preparePictures(informers);
-  for (const ref of [volumeAttachments, events, configMaps]) informers.get(ref);
+  for (const ref of [volumeAttachments, events, configMaps, leases]) informers.get(ref);
 }
 
 /** The controllers' watches miss the changes of the Leases of these nodes. */

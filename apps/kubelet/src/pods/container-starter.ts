@@ -45,7 +45,7 @@ export async function startContainer(context: PodContext, request: StartRequest)
     reason = "RunContainerError";
     await resources.volumes?.requireDirectories();
     // The pull may have taken longer than the node's lease.
-    const obstacle = context.fence?.obstacleTo(pod);
+    const obstacle = context.fence?.obstacleTo(pod) ?? context.holder.obstacleTo(pod);
     if (obstacle !== undefined) return { reason: "Fenced", message: obstacle };
     await runtime.startContainer(id);
     event("Normal", "Started", `Container started: ${container.name}`);

@@ -21,12 +21,12 @@ export class FenceEvents {
     this.#annotationProblem = problem;
   }
 
-  /** Records an event when a wait for the node's guard has lasted. */
-  noteHold(pod: Pod, obstacle: string | undefined): void {
+  /** Records an event when a wait for the node's guard or for a predecessor has lasted. */
+  noteHold(pod: Pod, obstacle: string | undefined, reason: "Fenced" | "NotFenced"): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#holdEventAtMs = obstacle === undefined ? undefined : (this.#holdEventAtMs ?? nowMs + holdEventAfterMs);
     if (this.#holdEventAtMs === undefined || nowMs < this.#holdEventAtMs) return;
     this.#holdEventAtMs = Infinity;
-    eventsOf(this.#context, pod)("Warning", "Fenced", `The pod does not start, because ${obstacle}`);
+    eventsOf(this.#context, pod)("Warning", reason, `The pod does not start, because ${obstacle}`);
   }
 }

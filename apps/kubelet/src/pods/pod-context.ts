@@ -29,6 +29,7 @@ import { podReference } from "../model/pod-containers.ts";
 import type { HostPortPublisher } from "./host-port-publisher.ts";
 import type { PodAddresses } from "./pod-addresses.ts";
 import type { PodFence } from "./pod-fence.ts";
+import type { PodHolder } from "./pod-holder.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 
 export interface PodContext {
@@ -58,6 +59,7 @@ export interface PodContext {
   readonly addresses?: PodAddresses | undefined;
   /** Absent without node failover. */
   readonly fence?: PodFence | undefined;
+  readonly holder: PodHolder;
   readonly client: Pick<KubeClient, "get">;
   readonly source: ConfigSource;
   readonly credentialProviders?: readonly CredentialProvider[];

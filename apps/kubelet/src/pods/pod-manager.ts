@@ -126,6 +126,7 @@ export class PodManager {
     const onRemoved = (): void => {
       this.#workers.delete(uid);
       this.#context.fence?.forget(uid);
+      this.#context.holder.forget(uid);
       // A static pod's manifest can come back, and so can a pod after a restore.
       const again = this.#desired.get(uid);
       if (again !== undefined) this.#add(again);
@@ -163,6 +164,7 @@ export class PodManager {
       logger.info(identity, "removing an orphaned pod");
       this.#add({ metadata: { ...identity, deletionGracePeriodSeconds: orphanGraceSeconds } })?.remove();
     }
+    this.#context.holder.noteListed(new Set(this.#fingerprints.keys()));
     this.#context.fence?.follow(this.#desired.values(), (uid) => this.#workers.has(uid));
   }
 }

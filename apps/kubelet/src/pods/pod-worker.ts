@@ -38,6 +38,8 @@ import { VolumeRefresher } from "./volume-refresher.ts";
 const retryMs = 2_000;
 /** Without any change, a running pod is synced this often. */
 const resyncMs = 60_000;
+/** The holder wakes a pod when it may start. This only times the event of one that waits. */
+const holdPollMs = 5_000;
 const deferredResizeRetryMs = 5_000;
 
 type State =
@@ -133,6 +135,8 @@ export class PodWorker {
     const inputsOf = ({ spec, metadata }: Pod) => JSON.stringify([spec, metadata?.labels, metadata?.annotations]);
     if (inputsOf(pod) !== inputsOf(this.#pod)) this.#retryNow();
     this.#pod = pod;
+    if (this.#state.kind !== "terminated" && this.#state.kind !== "removed")
+      this.#context.holder.follow(pod, () => this.#syncs.request());
     void this.#context.fence?.challenges.respond(pod);
     this.#fenceEvents.noteAnnotation(pod);
     if (pod.metadata?.deletionTimestamp !== undefined || isTerminal(this.pod.status)) this.terminate();
@@ -171,6 +175,7 @@ export class PodWorker {
     const earlier = state.kind === "terminating" ? state.failure : reportedFailure(this.pod);
     if (failure !== undefined) eventsOf(this.#context, this.#pod)("Warning", failure.reason, failure.message);
     this.#state = { kind: "terminating", failure: earlier ?? failure, deadlineMs };
+    this.#context.holder.noteEnding(uidOf(this.#pod));
     this.#probes.keepReadinessOnly();
     this.#operation?.abort.abort();
     this.#syncs.request();
@@ -211,6 +216,7 @@ export class PodWorker {
         await this.#refresher.close();
         await this.#runner.terminate(view, state.deadlineMs, signal);
         this.#state = { kind: "terminated", failure: state.failure };
+        this.#context.holder.forget(uidOf(this.#pod));
       });
     }
     return Math.min(this.#run(view), resizePending?.reason === "Deferred" ? deferredResizeRetryMs : resyncMs);
@@ -258,7 +264,7 @@ export class PodWorker {
 
   /** Plans a running pod. @returns the delay until the plan can change by itself */
   #run(view: PodView): number {
-    const { clock, isSynced } = this.#context;
+    const { clock, isSynced, fence, holder } = this.#context;
     const { pod } = view;
     const { waits } = this.#runner;
     this.#refresher.update(pod);
@@ -267,12 +273,15 @@ export class PodWorker {
     const deadlineMs = startedAtMs(this.pod, clock.nowMs()) + (pod.spec?.activeDeadlineSeconds ?? Infinity) * 1000;
     // Without word from the API the pod may have moved to another node, so it gets no new sandbox.
     const mayCreate = isSynced() || isStatic(pod);
-    const obstacle = this.#context.fence?.obstacleTo(pod);
-    const isHeld = ({ kind }: PodAction): boolean =>
-      obstacle !== undefined && (kind === "createSandbox" || kind === "startContainer");
+    const starts = ({ kind }: PodAction): boolean => kind === "createSandbox" || kind === "startContainer";
+    const wantsStart = plan.actions.some(starts);
+    const fenced = fence?.obstacleTo(pod);
+    holder.observe(view, { isFenced: fenced !== undefined, wantsStart });
+    const obstacle = fenced ?? (wantsStart ? holder.obstacleTo(pod) : undefined);
+    const isHeld = (action: PodAction): boolean => obstacle !== undefined && starts(action);
     const actions = plan.actions.filter((action) => (action.kind !== "createSandbox" || mayCreate) && !isHeld(action));
-    this.#fenceEvents.noteHold(pod, plan.actions.some(isHeld) ? obstacle : undefined);
-    let heldMs = obstacle === undefined ? undefined : fencePollMs;
+    this.#fenceEvents.noteHold(pod, wantsStart ? obstacle : undefined, fenced === undefined ? "NotFenced" : "Fenced");
+    let heldMs = obstacle === undefined ? undefined : fenced === undefined ? holdPollMs : fencePollMs;
     if (actions.some(({ kind }) => kind === "tearDown")) this.terminate();
     else if (this.#runner.rejection !== undefined) this.terminate(this.#runner.rejection);
     else if (clock.nowMs() >= deadlineMs) this.terminate(deadlineExceeded);

@@ -6,7 +6,7 @@ import { targeting } from "./target.ts";
 
 const commands = () => import("../commands/lifecycle.ts");
 
-/** Registers `triarch upgrade` and `host maintenance`. */
+/** Registers `triarch upgrade` and `host`. */
 export function registerLifecycleCommands(platform: Platform, program: Command): void {
   const timeout = (description: string, text: string): Option =>
     new Option("--timeout <duration>", description).argParser(duration).default(duration(text), text);
@@ -36,4 +36,10 @@ export function registerLifecycleCommands(platform: Platform, program: Command):
     .addArgument(new Argument("<state>").choices(["on", "off"]))
     .addOption(timeout("how long to wait for its pods to leave", "10m"))
     .action(lazy(platform, async () => (await commands()).maintenanceCommand));
+  targeting(platform, host.command("confirm-off"))
+    .description(
+      "state that a machine is off, so that its pods' successors may start; if it still runs, they may corrupt its volumes",
+    )
+    .argument("<name>", "as `triarch status` names it")
+    .action(lazy(platform, async () => (await commands()).confirmOffCommand));
 }

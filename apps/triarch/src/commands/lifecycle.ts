@@ -1,9 +1,10 @@
-// `triarch upgrade` and `triarch host maintenance`.
+// `triarch upgrade` and `triarch host`.
 import { openCluster, type ClusterTarget } from "@triarch/access/internal";
 import {
   beginMaintenance,
   cancelUpgrade,
   checkRollback,
+  confirmOff,
   endMaintenance,
   upgradeCluster,
   type UpgradeOptions,
@@ -74,6 +75,20 @@ export async function maintenanceCommand(
   });
   platform.console.log(
     state === "on" ? `${name} is in maintenance and may be turned off.` : `${name} is not in maintenance.`,
+  );
+  return 0;
+}
+
+export async function confirmOffCommand(platform: Platform, name: string, flags: ClusterTarget): Promise<number> {
+  const pods = await confirmOff(await openCluster(flags, { platform }), name);
+  const released =
+    pods === undefined || pods.length === 0 ? "The pods that waited for it" : `Successors of ${pods.join(", ")}`;
+  platform.console.log(
+    printableLines(
+      pods === undefined
+        ? `No pod waits for a machine named ${name}.`
+        : `${name} counts as off. ${released} may start.`,
+    ),
   );
   return 0;
 }

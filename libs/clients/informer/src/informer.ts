@@ -36,6 +36,8 @@ export interface InformerOptions<T extends KubeObject> extends CacheSource<T> {
    * the informer counts as synced and is empty.
    */
   readonly optional?: boolean;
+  /** Follows the events of each list. A store that has gone back in time always causes one. */
+  readonly onListed?: () => void;
   /** Drives the deadline of each watch. */
   readonly timers?: Timers;
 }
@@ -164,6 +166,7 @@ class ReflectedInformer<T extends KubeObject> implements SharedInformer<T> {
     for (const key of [...this.#indexer.keys()]) if (!objects.has(key)) this.#remove(key);
     for (const [key, object] of objects) this.#put(key, object);
     this.#resourceVersion = resourceVersion;
+    this.#options.onListed?.();
   }
 
   /** Returns when the server ends the watch as planned. */

@@ -1,8 +1,12 @@
 export { Bond, type Offer } from "./bond.ts";
 export {
   blocksSuccessors,
+  cannotMove,
   failoverCondition,
+  isDeclaredOff,
   isFenced,
+  listedNames,
+  outOfServiceKey,
   planCondition,
   planFlappingTaint,
   type Outcome,
@@ -24,6 +28,7 @@ export {
   exclusiveClaims,
   fenceAnnotation,
   hasDefaultToleration,
+  hasSingleWriter,
   isFencedInPlace,
   isOnMachine,
   isTakenAway,
@@ -49,3 +54,34 @@ export { durablePartOf, formatGuardMemory, parseGuardMemory, type GuardMemory } 
 export { GuardProtocol, type Duty, type MachineFacts } from "./guard/guard-protocol.ts";
 export { deferralOf, type Call, type GuardRequest, type GuardResponse } from "./guard/messages.ts";
 export { guardTimeouts, guardTiming, isMinority, leaseMsOf } from "./timing.ts";
+export {
+  anyMachineOf,
+  holderAnnotation,
+  holderKeyFile,
+  holderLabel,
+  holderLease,
+  holderLeaseKey,
+  holderRecordOf,
+  isEmpty,
+  isOfNode,
+  machineOf,
+  podKeyOf,
+  type HeldPod,
+  type HolderRecord,
+  type PodName,
+} from "./holders/record.ts";
+export {
+  allowsOnePod,
+  describeRival,
+  heldPodOf,
+  holderReportPath,
+  isSupersededBy,
+  mayNeedHolder,
+  mayShare,
+  reportedPodsMax,
+  rivalsOf,
+  type HolderReport,
+  type HolderResponse,
+  type Rival,
+} from "./holders/report.ts";
+export { recordsAfterRestore, type Holders } from "./holders/after-restore.ts";

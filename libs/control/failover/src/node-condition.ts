@@ -9,7 +9,9 @@ export type Outcome = (
   /** `NAMESPACE/NAME` of the pods that need the proof, and of those whose data is on the machine. */
   readonly unproven: readonly string[];
   readonly local: readonly string[];
-  /** Pods that are being deleted and must not run twice, which the node does not stop. */
+  /** Others that could run on no other node. */
+  readonly tied?: readonly string[];
+  /** Pods that are deleted and must not run twice, which the node does not stop. Their successors could run elsewhere. */
   readonly blocking?: readonly string[];
 };
 
@@ -18,8 +20,16 @@ const flappingTaint: Taint = { key: "triarch.dev/flapping", effect: "PreferNoSch
 /** A node that is lost again within this time after its return is avoided, until it has stayed for as long. */
 const flappingMs = 10 * 60_000;
 const namesShown = 5;
-/** The end of a message for which the operator must act at any stage. */
+/** The parts of a message for which the out-of-service taint helps. */
+export const cannotMove = "cannot move, because";
 export const blocksSuccessors = "may still run there, so no successor starts";
+
+export const outOfServiceKey = "node.kubernetes.io/out-of-service";
+
+/** The operator has stated that the machine is off. A node that is ready contradicts that. */
+export function isDeclaredOff({ spec }: Node): boolean {
+  return spec?.taints?.some(({ key }) => key === outOfServiceKey) === true;
+}
 
 export function failoverCondition({ status }: Node): Condition | undefined {
   return status?.conditions?.find((condition) => condition.type === type);
@@ -60,20 +70,21 @@ function hasJustReturned(node: Node, nowMs: number): boolean {
 }
 
 function messageOf(outcome: Outcome): string {
-  const { unproven, local, blocking = [] } = outcome;
+  const { unproven, local, tied = [], blocking = [] } = outcome;
   const parts: string[] = [];
   if (unproven.length > 0 && outcome.reason === "Fencing")
-    parts.push(`waiting for proof that it has stopped ${listed(unproven)}`);
+    parts.push(`waiting for proof that it has stopped ${listedNames(unproven)}`);
   if (unproven.length > 0 && outcome.reason === "Fenced")
-    parts.push(`it has stopped ${listed(unproven)}, whose tolerations delay the move`);
+    parts.push(`it has stopped ${listedNames(unproven)}, whose tolerations delay the move`);
   if (unproven.length > 0 && outcome.reason === "NoProof")
-    parts.push(`${listed(unproven)} cannot move, because ${outcome.why}`);
-  if (local.length > 0) parts.push(`${listed(local)} must wait for this machine, which has the data`);
-  if (blocking.length > 0) parts.push(`${listed(blocking)} ${blocksSuccessors}`);
+    parts.push(`${listedNames(unproven)} ${cannotMove} ${outcome.why}`);
+  if (local.length > 0) parts.push(`${listedNames(local)} must wait for this machine, which has the data`);
+  if (tied.length > 0) parts.push(`${listedNames(tied)} can run only on this machine`);
+  if (blocking.length > 0) parts.push(`${listedNames(blocking)} ${blocksSuccessors}`);
   return parts.join("; ");
 }
 
-function listed(names: readonly string[]): string {
+export function listedNames(names: readonly string[]): string {
   const shown = names.toSorted().slice(0, namesShown).join(", ");
   return names.length > namesShown ? `${shown} and ${names.length - namesShown} more` : shown;
 }

@@ -143,7 +143,8 @@ export function isOnMachine({ spec }: PersistentVolume, nodeName: string): boole
   );
 }
 
-function hasSingleWriter(volume: PersistentVolume | undefined): boolean {
+/** An unknown volume counts as a single writer's. */
+export function hasSingleWriter(volume: PersistentVolume | undefined): boolean {
   const modes = volume?.spec?.accessModes ?? [];
   return !modes.includes("ReadWriteMany") && !(modes.length > 0 && modes.every((mode) => mode === "ReadOnlyMany"));
 }

@@ -1,8 +1,9 @@
 // Whether and when a pod of a lost machine gets a successor.
 import type { Job, Node, Pod, StatefulSet } from "@triarch/apimachinery";
 import { backoffDelayMs } from "@triarch/base";
-import { claimsOf, exclusiveClaims, hasDefaultToleration, mobilityOf, namesResourceClaim } from "@triarch/failover";
+import { claimsOf, exclusiveClaims, hasDefaultToleration, mayRunTwice, mobilityOf } from "@triarch/failover";
 import { controllerOf, nameOf, ordinalOf, planTaintEviction } from "@triarch/reconcile";
+import { canRunElsewhere } from "@triarch/scheduling";
 import { cause, stuck, type Cause, type Fate, type Move } from "./causes.ts";
 import { namespaceOf, type IndexedState } from "./cluster-state.ts";
 import type { Loss } from "./loss.ts";
@@ -44,13 +45,12 @@ function lostScratch(pod: Pod): readonly Cause[] {
 }
 
 /** Nothing ties the successor of a pod with a `hostPath` to the node. */
-function leftData({ volumeOf, state }: IndexedState, pod: Pod, node: Node): readonly Cause[] {
+function leftData(cluster: IndexedState, pod: Pod, node: Node): readonly Cause[] {
   const eviction = planTaintEviction(pod, node, 0, 0);
   const isHeld =
     controllerOf(pod)?.kind === "StatefulSet" ||
-    pod.spec?.nodeSelector?.["kubernetes.io/hostname"] !== undefined ||
-    claimsOf(pod).some((claim) => volumeOf(claim)?.spec?.nodeAffinity !== undefined) ||
-    (state.nodeFailoverMs !== undefined && exclusiveClaims(pod, volumeOf).length > 0);
+    isTied(cluster, pod, node) ||
+    exclusiveClaims(pod, cluster.volumeOf).length > 0;
   if (isHeld || eviction.kind === "stay") return [];
   return [cause("leavesData", `after ${eviction.kind === "wait" ? eviction.forMs / 1_000 : 0} s`)];
 }
@@ -72,6 +72,7 @@ function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fat
   if (ownerless !== undefined) return { ...ownerless, causes: [...ownerless.causes, ...local] };
   if (mobility === "local")
     return { outcome: "waits", causes: [...local, ...(loss.keepsQuorum ? leftData(cluster, pod, node) : [])] };
+  if (isTied(cluster, pod, node)) return stuck("waits", "pinned");
   if (!loss.keepsQuorum) return stuck("waits", "noQuorum", silentServers(cluster));
   const eviction = planTaintEviction(pod, node, 0, 0);
   if (eviction.kind === "stay") return stuck("waits", "toleration");
@@ -90,9 +91,8 @@ function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fat
     if (typeof proof === "string") return stuck("waits", "noProof", proof);
     return { outcome: "moves", afterMs: Math.max(afterMs, proof), causes, isRemoved: true };
   }
-  // The pod is terminating until its node returns, and keeps its name, its attachments and its devices.
-  if (controllerOf(pod)?.kind === "StatefulSet" || holdsAttachment(cluster, pod) || namesResourceClaim(pod))
-    return stuck("waits", "noFailover");
+  // Its machine holds its name, its claims and its devices until it returns.
+  if (!mayRunTwice(pod, cluster.volumeOf)) return stuck("waits", "noFailover");
   if (podReplacementPolicy === "Failed") return stuck("waits", "awaitsPod");
   return { outcome: "moves", afterMs, causes, isRemoved: false };
 }
@@ -107,12 +107,13 @@ export function withoutSuccessor(cluster: IndexedState, pod: Pod): Fate | undefi
   return (owner.spec?.template?.spec?.nodeName ?? "") === "" ? undefined : stuck("waits", "pinned");
 }
 
+function isTied(cluster: IndexedState, pod: Pod, node: Node): boolean {
+  const volumes = claimsOf(pod).flatMap((claim) => cluster.volumeOf(claim) ?? []);
+  const template = cluster.ownerOf(pod)?.spec?.template?.spec;
+  return !canRunElsewhere(pod, { node, allNodes: () => cluster.state.nodes, volumes, template });
+}
+
 function silentServers({ state }: IndexedState): string | undefined {
   const names = state.servers.filter(({ isVoter, isUp }) => isVoter && !isUp).map(({ name }) => name);
   return names.length === 0 ? undefined : `there is already no response from ${names.join(", ")}`;
-}
-
-function holdsAttachment({ volumeOf, listers }: IndexedState, pod: Pod): boolean {
-  const drivers = exclusiveClaims(pod, volumeOf).flatMap((claim) => volumeOf(claim)?.spec?.csi?.driver ?? []);
-  return drivers.some((driver) => listers.csiDriver(driver)?.spec.attachRequired !== false);
 }

@@ -19,3 +19,4 @@ export { ClusterCache } from "./state/cluster-cache.ts";
 export type { NodeState, PlacedPod } from "./state/node-state.ts";
 export { resourceClaimsOf } from "./state/pod-claims.ts";
 export { shapeKey } from "./state/pod-shape.ts";
+export { canRunElsewhere, isPinnedByName } from "./elsewhere.ts";

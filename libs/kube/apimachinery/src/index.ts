@@ -123,5 +123,12 @@ export {
 } from "./net/host-place.ts";
 export { cloudTaintKey, hostAddresses, providedIpAnnotation } from "./net/node-addresses.ts";
 export { networkNotReadyMessage } from "./node-readiness.ts";
-export { clearedCondition, guardLeaseName, guardNamespace, guardPort, rosterName } from "./node-guard.ts";
+export {
+  clearedCondition,
+  guardLeaseName,
+  guardNamespace,
+  guardPort,
+  holderLeasePrefix,
+  rosterName,
+} from "./node-guard.ts";
 export * from "./net/load-balancers.ts";

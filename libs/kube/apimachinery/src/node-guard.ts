@@ -7,6 +7,8 @@ export const rosterName = "triarch-witnesses";
 export const guardPort = 10_261;
 /** On every pod that must not run twice: "True" once no predecessor can be writing on a node that does not respond. */
 export const clearedCondition = "triarch.dev/Cleared";
+/** Of the Leases that record which machine holds which pods. */
+export const holderLeasePrefix = "triarch-holder-";
 
 export function guardLeaseName(nodeName: string): string {
   return `triarch-guard-${nodeName}`;

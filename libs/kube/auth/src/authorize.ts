@@ -1,6 +1,6 @@
 // Authorizes requests. A request is allowed if any rule allows it, and denied otherwise.
 import { groupRules, roleOfGroupRule, userRules } from "./builtin-rules.ts";
-import { allowsSystemSecret } from "./cluster-controllers.ts";
+import { allowsHolderRelease, allowsSystemSecret } from "./cluster-controllers.ts";
 import { nodeAllows, type NodeGraph } from "./node-authorizer.ts";
 import { ruleAllows, type PolicyRule, type RequestAttributes } from "./policy-rule.ts";
 import { mastersGroup, nodeNameOf, type UserInfo } from "./user.ts";
@@ -40,7 +40,7 @@ export function createAuthorizer(options: AuthorizerOptions = {}): Authorizer {
       if (isUnruled(user, attributes, options.nodeGraph)) return true;
       const allows = (rule: PolicyRule): boolean => ruleAllows(rule, attributes);
       if (userRules.get(user.name)?.some(allows) === true) return true;
-      if (allowsSystemSecret(user.name, attributes)) return true;
+      if (allowsSystemSecret(user.name, attributes) || allowsHolderRelease(user.name, attributes)) return true;
       if (user.groups.some((group) => groupRules.get(group)?.some(allows) === true)) return true;
       const namespace = attributes.kind === "resource" ? attributes.namespace : "";
       return options.rulesFor?.(user, namespace).some(allows) === true;

@@ -1,4 +1,5 @@
 // The users of the controllers that run in a server's supervisor, and what each may do.
+import { guardNamespace, holderLeasePrefix } from "@triarch/apimachinery";
 import type { PolicyRule, RequestAttributes } from "./policy-rule.ts";
 
 export const clusterControllers = {
@@ -62,4 +63,15 @@ export function allowsSystemSecret(user: string, attributes: RequestAttributes):
   const prefix = Object.hasOwn(prefixes, verb) ? prefixes[verb] : undefined;
   const isSystemSecret = apiGroup === "" && resource === "secrets" && namespace === "kube-system";
   return isSystemSecret && prefix !== undefined && name.startsWith(prefix);
+}
+
+/** These controllers get evidence that a machine runs no pods: its own report, or its provider's. */
+export function allowsHolderRelease(user: string, attributes: RequestAttributes): boolean {
+  if (user !== clusterControllers.membership && user !== clusterControllers.nodePool) return false;
+  if (attributes.kind !== "resource") return false;
+  const { verb, apiGroup, resource, namespace, name } = attributes;
+  if (apiGroup !== "coordination.k8s.io" || resource !== "leases" || namespace !== guardNamespace) return false;
+  return verb === "delete"
+    ? name.startsWith(holderLeasePrefix)
+    : verb === "list" && user === clusterControllers.nodePool;
 }

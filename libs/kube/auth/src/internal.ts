@@ -75,3 +75,4 @@ export {
   forbiddenMessage as refusalText,
 } from "./authorize.ts";
 export { clusterControllers } from "./cluster-controllers.ts";
+export { holderIdOf } from "./holder-id.ts";

@@ -50,3 +50,4 @@ export { checkMove, type MoveCheck, type MoveCheckOptions, needsChange } from ".
 export { describeCheck } from "./move/describe-check.ts";
 export { queryMembers } from "./status/members.ts";
 export { describeRoundTrips, longestDistanceMs } from "./status/round-trips.ts";
+export { confirmOff } from "./lifecycle/confirm-off.ts";

@@ -30,7 +30,7 @@ export const triarchRoles: RoleTables = {
     },
     "kube-system/system:triarch:node-failover": {
       rules: [
-        "get list update | coordination.k8s.io | leases",
+        "delete get list update | coordination.k8s.io | leases",
         "create | core | configmaps",
         `delete update | core | configmaps | ${rosterName}`,
       ],

@@ -1,8 +1,9 @@
 // The filter chain: authentication, audit, impersonation, flow control, authorization. Measures and logs each request once.
 import type { ServedRelease } from "@triarch/api";
 import { failure, type FailureStatus, internalError, StatusError, unauthorized } from "@triarch/apimachinery";
-import type { RequestAttributes, UserInfo } from "@triarch/auth/internal";
+import { nodeNameOf, type RequestAttributes, type UserInfo } from "@triarch/auth/internal";
 import type { Clock } from "@triarch/base";
+import { holderReportPath } from "@triarch/failover";
 import type { Logger } from "@triarch/telemetry/internal";
 import type { Audit, AuditedRequest } from "../audit/audit.ts";
 import type { Fairness, FairRequest } from "../flow-control/fairness.ts";
@@ -92,7 +93,9 @@ function filterChain(options: RequestHandlerOptions): Handle {
     };
     const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<ApiResponse> => {
       const details = (): RequestDetails => detailsOf(info, searchParams);
-      await authorize(options, user, attributes, details);
+      // A kubelet takes a 403 for a server that keeps no holder records, so no authorizer may give it one.
+      const isOwnReport = pathname === holderReportPath && nodeNameOf(user) !== undefined;
+      if (!isOwnReport) await authorize(options, user, attributes, details);
       if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" }, details);
       audited?.allowed();
       const { method, url, headers, body, bodyStream, upgrade, signal } = raw;

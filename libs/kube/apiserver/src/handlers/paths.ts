@@ -2,6 +2,7 @@
 import { previousKubernetesVersion, type ServedRelease } from "@triarch/api";
 import { heartbeatsParameter, kubernetesVersion, methodNotAllowed, StatusError } from "@triarch/apimachinery";
 import type { ServiceAccountTokens } from "@triarch/auth/internal";
+import { holderReportPath } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 import {
   healthReport,
@@ -10,9 +11,11 @@ import {
   type Registry as MetricsRegistry,
 } from "@triarch/telemetry/internal";
 import { parseAccept } from "../codec/accept.ts";
+import type { HolderStore } from "../registry/holder-store.ts";
 import { type ApiResponse, type ApiRequest, jsonResponse, textResponse } from "../request/response.ts";
 import { discoveryResponse, type DiscoveryParts } from "./discovery.ts";
 import type { HeartbeatStreams } from "./heartbeats.ts";
+import { handleHolderReport } from "./holder-report.ts";
 import { openApiResponse } from "./openapi.ts";
 
 export interface PathsOptions extends DiscoveryParts {
@@ -26,6 +29,7 @@ export interface PathsOptions extends DiscoveryParts {
   readonly readyz: readonly HealthCheck[];
   readonly heartbeats?: Pick<HeartbeatStreams, "subscribe">;
   readonly buildDate: string;
+  readonly holders: HolderStore;
 }
 
 export type PathHandler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -51,6 +55,7 @@ const jwksPath = "/openid/v1/jwks";
 
 export function pathHandler(platform: Platform, options: PathsOptions): PathHandler {
   return async (request) => {
+    if (request.path === holderReportPath) return handleHolderReport(options.holders, request);
     const path = request.path.length > 1 ? request.path.replace(/\/+$/, "") : request.path;
     const response = await responseFor(platform, path, request, options);
     if (response === undefined) return textResponse("404 page not found\n", 404);

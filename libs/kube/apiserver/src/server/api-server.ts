@@ -31,6 +31,7 @@ import { dumpResponse } from "../flow-control/dump-paths.ts";
 import { Fairness } from "../flow-control/fairness.ts";
 import { type ConfigurationFollower, followConfiguration } from "../flow-control/follow-configuration.ts";
 import { pathHandler, type PathsOptions } from "../handlers/paths.ts";
+import { HolderStore } from "../registry/holder-store.ts";
 import { type HttpServer, startHttpServer } from "../transport/http-server.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
 import { identifyUser, requestHandler } from "../filters/request-handler.ts";
@@ -210,6 +211,7 @@ class RunningApiServer implements ApiServer {
         debug: (path, query) => this.#report(path) ?? dumpResponse(fairness.controller, this.#clock, path, query),
         ...this.#monitoringPaths(),
         heartbeats: this.#heartbeats,
+        holders: new HolderStore(this.#platform, this.#store),
         serverAddress: () => addressText(this.#options.advertise ?? this.addresses[0]),
         buildDate: new Date(0).toISOString().replace(".000", ""),
         customResources: registry.customResources,

@@ -17,6 +17,8 @@ export interface StatusProblem {
     | "hostUnregistered"
     | "nodeNotReady"
     | "podsWaiting"
+    | "machineAwaited"
+    | "nodeOutOfService"
     | "nodeUnfenceable"
     | "volumeMissing"
     | "volumeFillsDisk"

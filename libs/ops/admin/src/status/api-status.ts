@@ -10,7 +10,7 @@ import {
 } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { failoverCondition, guardRecordOf, type GuardRecord } from "@triarch/failover";
+import { failoverCondition, guardRecordOf, isDeclaredOff, type GuardRecord } from "@triarch/failover";
 import {
   lifecycleProgress,
   type LifecycleProgress,
@@ -22,6 +22,7 @@ import type { Platform, WithPlatform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import { droppedRotation } from "../cluster/rotation-turn.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
+import { awaitedMachineProblems, holdersOf } from "./awaited-machines.ts";
 import { readServedRelease, type ServedReleaseReport } from "./served-release.ts";
 import { fillingClaimsOf } from "./filling-claims.ts";
 import { readKeptMachines } from "./kept-machines.ts";
@@ -52,6 +53,8 @@ export interface NodeStatus {
   readonly failover?: { readonly stage: string; readonly message: string };
   /** With node failover: why its pods could not be fenced if it were lost now. */
   readonly unfenceable?: string;
+  /** It has the out-of-service taint. */
+  readonly isOutOfService?: true;
 }
 
 export interface ApiStatus {
@@ -59,6 +62,8 @@ export interface ApiStatus {
   readonly nodes: readonly NodeStatus[];
   /** Of the guards that run. */
   readonly guards?: readonly GuardRecord[];
+  /** Absent on an agent. */
+  readonly holderProblems?: readonly StatusProblem[];
   readonly agents: readonly NamedHostStatus[];
   /** Both are absent on an agent. */
   readonly standbys?: readonly NamedHostStatus[];
@@ -142,7 +147,7 @@ export async function componentsAndNodes(
 async function readLeasesAndNodes(
   platform: Platform,
   client: KubeClient,
-): Promise<Pick<ApiStatus, "components" | "nodes" | "guards">> {
+): Promise<Pick<ApiStatus, "components" | "nodes" | "guards" | "holderProblems">> {
   const leasesIn = async (namespace: string) =>
     new Map(
       (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
@@ -167,6 +172,9 @@ async function readLeasesAndNodes(
     guards: [...leases.values()]
       .flatMap((lease) => guardRecordOf(lease) ?? [])
       .filter(({ run, verdict }) => run !== undefined && verdict === undefined),
+    holderProblems: awaitedMachineProblems(
+      holdersOf({ leases: leases.values(), nodes: nodes.items, nodeLeases }, platform.clock.nowMs()),
+    ),
   };
 }
 
@@ -197,6 +205,7 @@ function nodeStatus(platform: Platform, node: Node, lease: Lease | undefined): N
     ...(pressures.length > 0 && { pressures }),
     ...(fillingClaims.length > 0 && { fillingClaims }),
     ...(imageProblems && { imageProblems }),
+    ...(isDeclaredOff(node) && { isOutOfService: true as const }),
     internalIp: hostAddresses(node)[0] ?? "",
     podCidr: spec?.podCIDR ?? "",
     runtime: status?.nodeInfo?.containerRuntimeVersion ?? "",

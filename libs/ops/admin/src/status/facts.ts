@@ -18,7 +18,15 @@ export interface StatusFacts extends DirectReports {
   readonly api:
     | Pick<
         ApiStatus,
-        "nodes" | "agents" | "standbys" | "lifecycle" | "rollout" | "droppedRotation" | "manifests" | "volumeProblems"
+        | "nodes"
+        | "agents"
+        | "standbys"
+        | "lifecycle"
+        | "rollout"
+        | "droppedRotation"
+        | "manifests"
+        | "volumeProblems"
+        | "holderProblems"
       >
     | undefined;
   readonly backups: ScheduleReport | undefined;

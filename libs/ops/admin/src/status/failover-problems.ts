@@ -1,17 +1,17 @@
 // What waits for a lost machine, and which nodes' pods could not move. Pure.
-import { blocksSuccessors } from "@triarch/failover";
+import { blocksSuccessors, cannotMove, outOfServiceKey } from "@triarch/failover";
 import type { NodeStatus } from "./api-status.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 
 export function failoverProblems(nodes: readonly NodeStatus[]): readonly StatusProblem[] {
-  return [...nodes.flatMap(waitingPods), ...unfenceableNodes(nodes)];
+  return [...nodes.flatMap(waitingPods), ...nodes.flatMap(forgottenTaint), ...unfenceableNodes(nodes)];
 }
 
 function waitingPods({ name, failover }: NodeStatus): StatusProblem[] {
   if (failover === undefined || failover.message === "") return [];
-  const taint = `kubectl taint node ${name} node.kubernetes.io/out-of-service`;
+  const taint = `kubectl taint node ${name} ${outOfServiceKey}`;
   const statement = `make sure that the machine is off, then run \`${taint}=nodeshutdown:NoExecute\`; when it is back, \`${taint}-\``;
-  const isBlocking = failover.stage === "NoProof" || failover.message.endsWith(blocksSuccessors);
+  const isBlocking = [cannotMove, blocksSuccessors].some((part) => failover.message.includes(part));
   const remedy = isBlocking ? statement : "they continue when the machine returns";
   return [
     {
@@ -20,6 +20,12 @@ function waitingPods({ name, failover }: NodeStatus): StatusProblem[] {
       ...(failover.stage !== "Fencing" && { remedy }),
     },
   ];
+}
+
+function forgottenTaint({ name, ready, isOutOfService }: NodeStatus): StatusProblem[] {
+  if (!ready || isOutOfService !== true) return [];
+  const message = `node ${name} is running, but its out-of-service taint keeps pods off it`;
+  return [{ code: "nodeOutOfService", message, remedy: `run \`kubectl taint node ${name} ${outOfServiceKey}-\`` }];
 }
 
 /** A single node has nowhere to move its pods. Nodes with the same obstacle share a line. */

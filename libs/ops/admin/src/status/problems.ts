@@ -27,6 +27,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...nodeProblems(facts),
     ...failoverProblems(facts.api?.nodes ?? []),
     ...fillingProblems(facts.api?.nodes ?? []),
+    ...(facts.api?.holderProblems ?? []),
     ...(facts.api?.volumeProblems ?? []),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),

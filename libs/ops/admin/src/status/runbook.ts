@@ -20,6 +20,8 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   hostUnregistered: `${troubleshooting}#an-agent-is-not-registered`,
   nodeNotReady: `${troubleshooting}#a-node-is-not-ready`,
   podsWaiting: "docs/guides/node-failover.md#when-nothing-moves",
+  machineAwaited: "docs/guides/node-failover.md#a-machine-is-awaited",
+  nodeOutOfService: "docs/guides/node-failover.md#when-nothing-moves",
   nodeUnfenceable: "docs/guides/node-failover.md#turn-it-on",
   volumeFillsDisk: "docs/guides/storage.md#a-volume-fills-the-disk",
   machineKept: "docs/guides/node-pools.md#machines-with-volumes",

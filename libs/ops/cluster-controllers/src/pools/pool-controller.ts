@@ -20,6 +20,7 @@ import {
   type PoolMachine,
 } from "@triarch/pool-plan";
 import type { LeaderPass } from "../leader-task.ts";
+import { releaseDeletedMachine } from "./deleted-machine.ts";
 import type { ScalingAdvice } from "./autoscaler.ts";
 import { deleteToken, issueAgentConfig } from "./machine-token.ts";
 import { applyLabels, factsOf, hasLabels } from "./pool-nodes.ts";
@@ -128,6 +129,7 @@ export class PoolController {
         timeoutMs: poolPolicy(pool).providerTimeoutMs,
         signal: pass.signal,
         after: pass.after,
+        onGone: (machine: string) => releaseDeletedMachine(pass.kube, machine),
       };
       return (pool.metadata.deletionTimestamp === undefined ? specProblem(pool.spec) : undefined) ?? context;
     } catch (error) {

@@ -16,6 +16,8 @@ export interface CallContext {
   readonly after: ControllerPorts["after"];
   /** Aborts when the supervisor stops. */
   readonly signal: AbortSignal;
+  /** A deletion has succeeded only when this has. */
+  readonly onGone: (machine: string) => Promise<void>;
 }
 
 interface Call {
@@ -72,6 +74,7 @@ export class ProviderCalls {
       // The list decides: many tools fail to delete what does not exist, and some return before they are done.
       if ((await this.#list(context)).has(name))
         throw new OperationError("unavailable", failure === undefined ? "it is still listed" : messageOf(failure));
+      await context.onGone(name);
     });
   }
 

@@ -14,6 +14,7 @@ import { planAddress, planCopy, planServerList } from "./plan-address.ts";
 import { planIncarnation } from "./plan-incarnation.ts";
 import { mayRunMaster, planMembership } from "./plan-membership.ts";
 import { planOrders } from "./plan-orders.ts";
+import { planRemoval } from "./plan-removal.ts";
 import { planJoinKeys, planRejoin } from "./plan-return.ts";
 import { planRunning } from "./plan-running.ts";
 
@@ -28,6 +29,7 @@ const steps: readonly ((view: HostView) => HostPlan | undefined)[] = [
   planPort,
   planServerList,
   planRejoin,
+  planRemoval,
   planMembership,
   planJoinKeys,
   planOrders,

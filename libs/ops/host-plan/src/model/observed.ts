@@ -22,8 +22,10 @@ export interface ObservedHost {
   readonly peers: readonly Peer[] | undefined;
   /** Newer incarnations that agents have passed on. Like those of peers, their signatures are verified. */
   readonly notices: readonly Incarnation[];
-  /** A server has rejected its certificate as that of a removed member. */
+  /** A server has rejected its certificate as that of a removed member or agent. */
   readonly isRemoved?: boolean;
+  /** All its pods have been stopped, and no kubelet has started since. Absent if it has no machine of its own. */
+  readonly hasStoppedPods?: boolean | undefined;
   /** The API URL of a server that has a quorum and other CAs than this one. */
   readonly otherCasAt?: string | undefined;
   /** Its own shareable settings, and the digest of its installed keyring. */

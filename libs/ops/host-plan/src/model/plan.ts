@@ -11,6 +11,8 @@ export type HostAction =
   /** Starts the group's missing processes and replaces its outdated ones. */
   | { readonly kind: "run"; readonly group: ProcessGroup }
   | { readonly kind: "stop"; readonly group: ProcessGroup }
+  /** Its kubelet has stopped. */
+  | { readonly kind: "stop-pods" }
   | { readonly kind: "set-store-aside" }
   | { readonly kind: "tag-store"; readonly tag: StoreTag }
   | { readonly kind: "add-learner" }

@@ -59,6 +59,8 @@ export interface HostNetwork {
   /** @throws OperationError "usage" if this host cannot run with WireGuard, or without it, as these settings say */
   validateWireGuard?(settings: Settings): Promise<void>;
   confirmJoin(): Promise<void>;
+  /** For a host that was removed, and whose kubelet has stopped. */
+  stopPods(): Promise<void>;
   /** A server's periodic tasks while it has a quorum. */
   maintain(quorum: Quorum): Promise<void>;
 }
@@ -79,6 +81,6 @@ export interface PeerNews {
   readonly isUntrusted?: boolean;
   /** For a server: the API URL of another one that has a quorum and other CAs. */
   readonly otherCasAt?: string | undefined;
-  /** A server says that this one's member has been removed. */
+  /** A server says that this agent, or this server's member, has been removed. */
   readonly isRemoved?: boolean;
 }

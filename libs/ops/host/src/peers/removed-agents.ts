@@ -5,7 +5,8 @@ import type { Topology } from "@triarch/host-files/internal";
 import type { UnregisteredHost } from "@triarch/host-plan";
 import type { Platform } from "@triarch/platform";
 
-const verdictLifetimeMs = 5_000;
+/** An agent that is told of its removal stops its pods, so that verdict must not outlast a new join. */
+const verdictLifetimeMs = { member: 5_000, removed: 500 };
 /** Past this, the oldest verdict is dropped and read again when it is needed. */
 const verdictsMax = 5_000;
 /** An unregistered agent is reported for this long after its last call. It calls the servers in turn. */
@@ -31,8 +32,8 @@ export class RemovedAgents {
   async has(topology: Topology, host: CertificateHost): Promise<boolean> {
     const key = JSON.stringify(host);
     const known = this.#verdicts.get(key);
-    if (known !== undefined && this.#platform.clock.monotonicMs() - known.atMs < verdictLifetimeMs)
-      return known.isRemoved;
+    const lifetimeMs = verdictLifetimeMs[known?.isRemoved === true ? "removed" : "member"];
+    if (known !== undefined && this.#platform.clock.monotonicMs() - known.atMs < lifetimeMs) return known.isRemoved;
     const { name } = host;
     const registry = HostRegistry.of(this.#platform, topology);
     const verdict = await Promise.all([registry.get(name), registry.node(name)]).then(

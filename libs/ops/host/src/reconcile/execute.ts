@@ -58,6 +58,9 @@ export async function execute(
       return action.group === "port" ? machine.network?.openPort() : groups.run(name, action.group);
     case "stop":
       return action.group === "port" ? undefined : groups.stop(name, action.group);
+    case "stop-pods":
+      await network?.stopPods();
+      return void groups.withoutPods.add(name);
     case "set-store-aside": {
       const directory = await setStoreAside(storeFolder(), machine.keptStoreSuffix, { platform });
       return logger.warn({ directory }, `the previous store is kept in ${directory}`);

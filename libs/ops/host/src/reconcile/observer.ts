@@ -93,6 +93,7 @@ export class Observer {
       peers: news?.peers,
       notices: news?.notices ?? [],
       isRemoved: news?.isRemoved === true,
+      hasStoppedPods: machine.network && groups.withoutPods.has(name),
       otherCasAt: news?.otherCasAt,
       quorum: members?.quorum,
       learnerLag: members?.lag,

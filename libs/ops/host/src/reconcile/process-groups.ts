@@ -25,6 +25,8 @@ export class ProcessGroups {
   readonly #supervisor: Supervisor;
   readonly #wanted: () => readonly HostProcess[];
   readonly #started = new Map<string, StartedProcess>();
+  /** The hosts whose pods have all been stopped since their kubelet last ran. */
+  readonly withoutPods = new Set<string>();
   #writtenBundle: string | undefined;
 
   constructor(platform: Platform, supervisor: Supervisor, wanted: () => readonly HostProcess[]) {
@@ -49,6 +51,7 @@ export class ProcessGroups {
   }
 
   async run(host: string, group: SupervisedGroup): Promise<void> {
+    if (group === "node") this.withoutPods.delete(host);
     const replacing = this.#wantedOf(host, group).filter((process) => !this.#isCurrent(process));
     // A full disk must not keep a master from starting. Each pass tries again.
     if (group === "master") await this.updateBundle().catch(() => undefined);

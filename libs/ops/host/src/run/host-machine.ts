@@ -70,6 +70,7 @@ export function hostMachine({
         });
         host.mustConfirm = false;
       },
+      stopPods: async () => (await import("./removed-pods.ts")).stopRemovedPods(host, logger),
       maintain: async (quorum) => {
         exchange.follow(quorum);
         chores ??= new (await import("./server-chores.ts")).ServerChores(host, logger);

@@ -89,6 +89,7 @@ export class PortRoutes {
       return (await import("./probe-routes.ts")).handleProbes(this.#options.host.platform, request);
     if (route === "POST /v1/places") return (await this.#siteRoutes()).places(request);
     if (route === "POST /v1/wireguard") return (await this.#siteRoutes()).publish(request);
+    if (route === "POST /v1/stopped") return this.#stopped(request);
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
@@ -98,6 +99,12 @@ export class PortRoutes {
     if (action === undefined)
       throw new HttpFailure(404, "not found: this is the supervisor port, not the Kubernetes API");
     return this.#join(action, request);
+  }
+
+  async #stopped(request: IncomingMessage): Promise<unknown> {
+    const { platform, topology } = this.#options.host;
+    const body = await readJson(request, bodyBytesMax);
+    return (await import("../peers/stop-report.ts")).receiveStopReport(platform, topology, body);
   }
 
   async #siteRoutes(): Promise<SiteRoutes> {
@@ -191,7 +198,7 @@ export class PortRoutes {
     if (notice !== undefined) exchange.heardOf(notice);
     if (report?.hasQuorum === true && (await this.#isRemovedAgent(request))) {
       receipts.drop(agent);
-      throw new HttpFailure(401, `${agent} was removed from the cluster`);
+      throw new HttpFailure(401, `${agent} was removed from the cluster`, undefined, "removed");
     }
     receipts.record(agent, body.agent?.revocations);
     const revoked = await readRevoked(this.#options.host.platform, host.paths.pki);

@@ -20,15 +20,15 @@ export async function registerAgain(host: InstalledHost, options: HostOptions, l
     await host.call("join", { role: "agent", address, token: token.bootstrap.token });
     host.mustConfirm = true;
   } catch (error) {
-    if (!hasFailed(error, "unavailable") && (await needsJoin(host, options))) throw error;
+    if (!hasFailed(error, "unavailable") && (await isSecretRejected(host))) {
+      // An agent that a restore by 0.5.0 left with a Node and without a record still works, and a restart must not end that.
+      const isRemoved = await isCertificateRejected(host);
+      if (isRemoved) await (await import("./removed-pods.ts")).stopRemovedPods(host, logger);
+      if (isRemoved || options.hasTokenFlag === true) throw error;
+    }
     const remedy = error instanceof OperationError ? error.remedy : undefined;
     logger.warn({ error, remedy }, `continuing with the stored credentials: ${messageOf(error)}`);
   }
-}
-
-/** An agent that a restore by 0.5.0 left with a Node and without a record still works, and a restart must not end that. */
-async function needsJoin(host: InstalledHost, { hasTokenFlag = false }: HostOptions): Promise<boolean> {
-  return (await isSecretRejected(host)) && (hasTokenFlag || (await isCertificateRejected(host)));
 }
 
 /** A server of any version authenticates this request before it finds that there is nothing to sign. */

@@ -2,6 +2,7 @@
 import {
   guardLeaseName,
   guardNamespace,
+  holderLeasePrefix,
   isObject,
   listAt,
   objectAt,
@@ -27,6 +28,7 @@ const prefixes = {
 const omittedPrefixes = [
   "/registry/masterleases/",
   `/registry/leases/${guardNamespace}/${guardLeaseName("")}`,
+  `/registry/leases/${guardNamespace}/${holderLeasePrefix}`,
   `/registry/configmaps/${guardNamespace}/${rosterName}`,
   "/registry/resourceslices/",
   "/registry/volumeattachments/",

@@ -11,6 +11,7 @@ import { recordedPolicy } from "../source/recovery-files.ts";
 import type { RowEditor } from "../rows/row-edits.ts";
 import type { OpenContext } from "../source/snapshot-file.ts";
 import type { OpenSnapshot, SourceOptions } from "../source/source.ts";
+import { forgetHolders } from "./forget-holders.ts";
 import { keepAccess, serverAddresses } from "./keep-access.ts";
 import { keepPolicy, policyFromArchive } from "./keep-policy.ts";
 import { newestOf, readArchiveEnd, readOwnBackups, type OldStore } from "./present-state.ts";
@@ -58,6 +59,7 @@ export async function presentEditors(
     withdrawEndpoints(present?.endpoints),
     keepAccess(present?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
     withdrawDirectoryRequests,
+    forgetHolders(platform, { present: present?.holders, hasLostMachines: directory.kind !== "server" || !isInPlace }),
   ];
   return { editors, presentServers: serverAddresses(present?.access) };
 }

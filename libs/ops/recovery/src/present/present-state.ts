@@ -3,6 +3,7 @@
 import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/backups";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server/internal";
+import type { Holders } from "@triarch/failover";
 import { readKeyring, type DirectoryOf } from "@triarch/host-files/internal";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
@@ -12,6 +13,7 @@ import { endpointsIn, slicePrefix } from "../rows/pod-endpoints.ts";
 import { EditableRows } from "../rows/row-edits.ts";
 import type { OpenContext } from "../source/snapshot-file.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/source.ts";
+import { holderPrefixes, holdersIn } from "./forget-holders.ts";
 import { accessIn, accessPrefixes, type Access } from "./keep-access.ts";
 
 export interface PresentState extends PolicyState {
@@ -19,11 +21,22 @@ export interface PresentState extends PolicyState {
   readonly access: Access;
   /** Which pod has which address in a Service. */
   readonly endpoints: ReadonlySet<string>;
+  readonly holders: Holders;
 }
 
 export type OldStore = PresentState & Pick<SalvagedMember, "members">;
 
-const prefixes = [backupKeyPrefix, ...accessPrefixes, slicePrefix];
+const prefixes = [backupKeyPrefix, ...accessPrefixes, ...holderPrefixes, slicePrefix];
+
+/** Damaged keys must not block the restore that replaces them. */
+export function ownEncryption(
+  platform: Platform,
+  { paths, spec }: DirectoryOf<"local" | "server">,
+): Promise<EncryptionConfiguration | undefined> {
+  return readKeyring(paths.pki, { platform })
+    .then((keyring) => encryptionConfiguration(platform, undefined, new Map(), spec.settings, keyring))
+    .catch(() => undefined);
+}
 
 /** The most recent of the directory's stores that can still be read. */
 export async function readOldStore(
@@ -31,11 +44,7 @@ export async function readOldStore(
   directory: DirectoryOf<"local" | "server">,
   scratchDir: string,
 ): Promise<OldStore | undefined> {
-  const { paths, spec } = directory;
-  // Damaged keys must not block the restore that replaces them.
-  const encryption = await readKeyring(paths.pki, { platform })
-    .then((keyring) => encryptionConfiguration(platform, undefined, new Map(), spec.settings, keyring))
-    .catch(() => undefined);
+  const encryption = await ownEncryption(platform, directory);
   const stores: OldStore[] = [];
   for (const dataDir of deploymentOf(directory).stores.values()) {
     const rows = new Map<string, LiveRow>();
@@ -120,6 +129,7 @@ function stateOf(
     revision,
     ...policyStateOf((key) => rows.get(key)),
     access: accessIn(objects),
+    holders: holdersIn(objects),
     endpoints: endpointsIn(objects),
   };
 }

@@ -1,7 +1,12 @@
 // The steps that recover and repair share.
 import type { AdminAccess } from "@triarch/access/internal";
+import type { RowReview } from "@triarch/etcd-server/internal";
+import type { DirectoryOf } from "@triarch/host-files/internal";
 import { OperationError, type Progress } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
+import { forgetHolders } from "../present/forget-holders.ts";
+import { ownEncryption } from "../present/present-state.ts";
+import { EditingReview } from "../rows/row-edits.ts";
 import { installStores, stageStores } from "../stores/install.ts";
 import { memberWithQuorum } from "../stores/live-members.ts";
 import { openSnapshot } from "../source/source.ts";
@@ -30,7 +35,11 @@ export const restoreRemedy = "restore a snapshot with `triarch snapshot restore 
 interface RebuildSource extends Pick<RebuildOptions<never>, "progress" | "signal"> {
   readonly operation: "recover" | "repair";
   readonly file: string;
+  /** Undefined for a store without nodes. */
+  readonly directory: DirectoryOf<"local" | "server"> | undefined;
 }
+
+const acceptAll: RowReview = { visit: () => undefined, finish: async () => new Set() };
 
 /** Replaces the stores with the state in a snapshot file. The caller holds the stores' locks. */
 export async function rebuild(
@@ -39,10 +48,14 @@ export async function rebuild(
   target: Target,
   source: RebuildSource,
 ): Promise<Rebuilt> {
-  const { operation, file, progress, signal } = source;
+  const { operation, file, directory, progress, signal } = source;
   await using snapshot = await openSnapshot(file, {}, { scratchDir: workspace.scratch, platform });
+  // The writes that were lost may have moved pods.
+  const editor = forgetHolders(platform, { present: undefined, hasLostMachines: operation === "recover" });
+  const review = directory && new EditingReview(acceptAll, [editor], await ownEncryption(platform, directory));
+  const onProgress = (): void => signal?.throwIfAborted();
   const { snapshotRevision } = await progress.step("Writing the new store", () =>
-    stageStores(platform, workspace, target, { file: snapshot.file, onProgress: () => signal?.throwIfAborted() }),
+    stageStores(platform, workspace, target, { file: snapshot.file, onProgress, ...(review && { review }) }),
   );
   signal?.throwIfAborted();
   const kept = await installStores(platform, workspace, target, { operation });

@@ -62,7 +62,7 @@ export async function recoverCluster(
   );
   const target = deploymentOf(directory).target(platform, survey.servers);
   return {
-    ...(await rebuild(platform, workspace, target, { operation: "recover", file, progress, signal })),
+    ...(await rebuild(platform, workspace, target, { operation: "recover", file, directory, progress, signal })),
     survey,
     best,
   };

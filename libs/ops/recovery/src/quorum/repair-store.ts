@@ -59,7 +59,9 @@ export async function repairStore(
   // The damage may hide a later join.
   if (servers.length > 1) await requireNoQuorum(await openAdminAccess(dataDir, { platform }));
   await requireConfirmation(confirm({ damage, revision }), signal);
-  return await rebuild(platform, workspace, target(members), { operation: "repair", file, progress, signal });
+  const own = directory.kind === "local" || directory.kind === "server" ? directory : undefined;
+  const source = { operation: "repair", file, directory: own, progress, signal } as const;
+  return await rebuild(platform, workspace, target(members), source);
 }
 
 interface Repairable extends Pick<Deployment, "servers" | "learnersRejoin"> {
