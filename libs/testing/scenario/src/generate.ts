@@ -2,7 +2,7 @@
 import { seededRng } from "@triarch/base";
 import { choose, parseChosen, pick } from "./choices.ts";
 import { layoutChoices, machineChoices, settingChoices, writerChoices, type Scenario, type Step } from "./scenario.ts";
-import { conflict, kindOf, laterKinds, nodeKinds, stepKinds } from "./steps/kinds.ts";
+import { conflict, kindOf, laterKinds, nodeKinds, removalKinds, stepKinds } from "./steps/kinds.ts";
 import type { StepKind } from "./steps/step-kind.ts";
 
 const kindsPerSeed = 10;
@@ -12,6 +12,8 @@ const stepsPerRound = [1, 2, 3, 3, 4];
 export const firstOpenSeed = 10_001;
 /** From this seed on, a scenario has node failover, writers and mostly the steps that strike their nodes. */
 export const firstWriterSeed = 1_000_000_000;
+/** From this seed on, node failover may be off, every server runs pods, and most steps remove the objects of running pods. */
+export const firstRemovalSeed = 2_000_000_000;
 const writersPerSeed = 6;
 const otherKindsPerWriterSeed = 3;
 
@@ -19,17 +21,20 @@ const otherKindsPerWriterSeed = 3;
 export function generateScenario(seed: number, roundCount: number): Scenario {
   const rng = seededRng(seed);
   const hasWriters = seed >= firstWriterSeed;
+  const hasRemovals = seed >= firstRemovalSeed;
   const topology = {
     ...choose(rng, layoutChoices),
     ...choose(seededRng(seed + settingsSeedOffset), settingChoices),
     ...parseChosen([], machineChoices),
-    ...(hasWriters && ({ version: "current", failover: true } as const)),
+    ...(hasWriters && ({ version: "current" } as const)),
+    ...(hasRemovals ? { workers: true } : hasWriters && { failover: true }),
   };
   const writers = Array.from({ length: hasWriters ? writersPerSeed : 0 }, () => choose(rng, writerChoices));
   const isOpen = seed >= firstOpenSeed && !hasWriters;
   const weighted = [...weightedNames(stepKinds), ...(isOpen ? weightedNames(laterKinds) : [])];
   const some = (length: number): string[] => Array.from({ length }, () => pick(rng, weighted));
-  const enabled = hasWriters ? [...weightedNames(nodeKinds), ...some(otherKindsPerWriterSeed)] : some(kindsPerSeed);
+  const ofWriters = weightedNames(hasRemovals ? removalKinds : nodeKinds);
+  const enabled = hasWriters ? [...ofWriters, ...some(hasRemovals ? 1 : otherKindsPerWriterSeed)] : some(kindsPerSeed);
   const rounds = Array.from({ length: roundCount }, (_, index): Step[] => {
     // The last release has known faults, so nothing is asked of it but the upgrade.
     const isReleased = index === 0 && topology.version === "released";

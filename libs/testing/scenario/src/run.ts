@@ -61,7 +61,7 @@ export async function runScenario(
       checkSettings(site),
       checkShop(site),
       checkStorefront(site),
-      ...(topology.failover ? [checkQueue(site)] : []),
+      ...(site.hasQueue ? [checkQueue(site)] : []),
       ...(site.hasContainers ? [checkMesh(site)] : []),
       checkPool(site, cloud),
       checkDrill(site),

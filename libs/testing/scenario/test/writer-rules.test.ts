@@ -55,7 +55,7 @@ function server(name: string, ...facts: (Activity | Trouble | Grant)[]): HostRec
 function round(text: string, ...hosts: HostRecord[]): RoundRecord {
   const { writers, rounds } = parseScenarioFile(`cluster\nwriter ${text}`);
   const named = new Map(writers.map((writer) => ["writer1", writer]));
-  const times = { fromMs: 5_000, offAtMs: Infinity, leaseMs: 20_000, startMsMax: 1_000, sampleMs: 1_000 };
+  const times = { fromMs: 5_000, leaseMs: 20_000, startMsMax: 1_000, sampleMs: 1_000 };
   return { ...times, steps: rounds.flat(), hosts, writers: named };
 }
 
@@ -84,22 +84,19 @@ t.test("two machines write at once", async (t) => {
   t.equal(rival("owner=rolling", 11, cutOff), "shared a", "the node has just responded");
   for (const fact of [cutOff, hung, noApi, killed, stalled])
     t.equal(rival("owner=none hostPath=writable tolerates=always\ndrain", 12, fact), "found", fact.cause.kind);
-  t.equal(outcomeOf(secondWriter({ ...round("", ...hosts), offAtMs: 48_000 })), "allowed", "the setting is off");
-  t.equal(outcomeOf(secondWriter({ ...round("", ...hosts), offAtMs: 50_000 })), "found", "it is still on");
+  for (const owner of ["recreate", "job", "foreign", "none"]) t.equal(rival(`owner=${owner}`, 49), "found", owner);
+  const oneNode = node("a", ran("writer1-0", 0, 50, "stopped"), ran("writer1-0", 49, 99, "running"));
+  t.equal(outcomeOf(secondWriter(round("", oneNode))), "found", "on one node");
 });
 
-t.test("a removal or a restore excuses a second writer only on its host, and only for a time", async (t) => {
-  for (const step of ["remove", "restore", "recover", "rebuild", "revert"])
-    t.equal(rival(`\n${step}`, 49), "found", step);
-  t.equal(rival("\nremove", 49, grant("removed", 40, 45)), "removed a");
-  t.equal(rival("\nremove", 30, grant("removed", 40, 45)), "found", "before the removal");
-  t.equal(rival("\nrestore", 49, grant("restored", 40, 45, 1)), "restored a");
-  t.equal(rival("\nrestore", 49, grant("restored", 40, 45, 3)), "found", "the restored store knows the pod");
-  const lasting = (until: number) => {
-    const first = node("a", ran("writer1-a", 2, until, "running"), grant("restored", 40, 45, 1));
-    return outcomeOf(secondWriter(round("", first, node("b", ran("writer1-b", 49, until, "running")))));
-  };
-  t.strictSame([lasting(45 + exemptSeconds), lasting(46 + exemptSeconds)], ["restored a", "found"]);
+t.test("no removal and no restore excuses a second writer", async (t) => {
+  t.equal(rival("\nremove", 49, grant("removed", 40, 45)), "found");
+  t.equal(rival("\nrestore", 49, grant("restored", 40, 45, 1)), "found");
+});
+
+t.test("an exemption ends a minute after its cause", async (t) => {
+  const stopAt = (at: number) => stop("\nrestore", "stopped", at, grant("restored", 40, 45, 1));
+  t.strictSame([stopAt(45 + exemptSeconds), stopAt(46 + exemptSeconds)], ["restored a", "found"]);
 });
 
 t.test("a kill needs a whole lease without the API", async (t) => {

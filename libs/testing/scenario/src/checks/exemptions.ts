@@ -44,7 +44,7 @@ export function exemptionOfStop(round: RoundRecord, host: HostRecord, activity: 
   return useOf(round, host, pod, causes[state], { fromMs: untilMs, untilMs });
 }
 
-/** @param first ran on `host` throughout `overlap`, and a rival ran elsewhere */
+/** @param first ran on `host` throughout `overlap`, and so did a rival */
 export function exemptionOfRival(
   round: RoundRecord,
   host: HostRecord,
@@ -52,16 +52,12 @@ export function exemptionOfRival(
   overlap: Period,
 ): Use | undefined {
   const { owner = "statefulset", access } = round.writers.get(workloadOf(first.pod)) ?? {};
-  // As in Kubernetes, pods on healthy nodes may share an unattached ReadWriteOnce volume.
+  // A rolling update needs two pods at once. As in Kubernetes, they may share an unattached ReadWriteOnce volume.
   const isUnhealthy = outagesOf(host).some(
     ({ fromMs, untilMs }) => fromMs < overlap.fromMs - round.startMsMax && overlap.fromMs < untilMs,
   );
-  const mayShare = owner !== "statefulset" && access === "ReadWriteOnce" && !isUnhealthy;
-  const causes = {
-    removed: granted(host, "removed"),
-    restored: restoresThatForget(host, first),
-    shared: mayShare ? [{ fromMs: overlap.fromMs, untilMs: overlap.fromMs }] : [],
-  };
+  const mayShare = owner === "rolling" && access === "ReadWriteOnce" && !isUnhealthy;
+  const causes = { shared: mayShare ? [{ fromMs: overlap.fromMs, untilMs: overlap.fromMs }] : [] };
   return useOf(round, host, first.pod, causes, overlap);
 }
 

@@ -32,7 +32,7 @@ export class WriterChecker {
 
   async during<T>(steps: readonly Step[], run: () => Promise<T>): Promise<T> {
     const site = this.#site;
-    if (!site.topology.failover) return run();
+    if (!site.hasQueue) return run();
     const logsBefore = await this.#guardLogs();
     const isLab = site.agent.machine.system !== undefined;
     const round = { ...this.#termsOf(steps), ...precisions[isLab ? "lab" : "simulated"] };
@@ -43,7 +43,8 @@ export class WriterChecker {
       this.#recordOf(host, activities.get(host) ?? [], round.fromMs, readiness);
     const poll = async (): Promise<readonly Use[]> => {
       readiness.sample(this.#cloud.hosts);
-      for (const host of this.#cloud.hosts) {
+      // The machine of a removed server stays on.
+      for (const host of [...this.#cloud.hosts, ...site.removed]) {
         const found = await host.machine.activities();
         activities.set(host, found);
         this.#trace(host, found);
@@ -75,14 +76,12 @@ export class WriterChecker {
     return result;
   }
 
-  #termsOf(steps: readonly Step[]): Pick<RoundRecord, "fromMs" | "steps" | "writers" | "offAtMs" | "leaseMs"> {
+  #termsOf(steps: readonly Step[]): Pick<RoundRecord, "fromMs" | "steps" | "writers" | "leaseMs"> {
     const { world, writers, nodeFailover } = this.#site;
     const fromMs = world.clock.monotonicMs();
     const change = steps.find(({ parameters }) => String(parameters["to"]).startsWith("node-failover:"))?.parameters;
-    const offAfterSeconds = change?.["to"] === "node-failover:0" ? Number(change["after"]) : Infinity;
-    const offAtMs = nodeFailover === "0" ? fromMs : fromMs + 1000 * offAfterSeconds;
     const leaseMs = leasesMs[nodeFailover === "30s" && change === undefined ? "30s" : "shortest"];
-    return { fromMs, steps, writers, offAtMs, leaseMs };
+    return { fromMs, steps, writers, leaseMs };
   }
 
   #count(uses: readonly Use[]): void {

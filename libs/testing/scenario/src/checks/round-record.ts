@@ -26,8 +26,6 @@ export interface RoundRecord {
   readonly steps: readonly Step[];
   readonly hosts: readonly HostRecord[];
   readonly writers: ReadonlyMap<string, WriterSpec>;
-  /** From then on node failover may be off. */
-  readonly offAtMs: number;
   /** The shortest that is in force. */
   readonly leaseMs: number;
   /** The longest time from a pod's clearance to its container's start. */

@@ -12,13 +12,13 @@ export interface Verdict {
   readonly uses: readonly Use[];
 }
 
-/** No two machines write to one volume, or under one identity, at once. */
+/** No two pods write to one volume, or under one identity, at once. */
 export function secondWriter(round: RoundRecord): Verdict {
   const uses: Use[] = [];
   const all = round.hosts.flatMap((host) => host.activities.map((activity) => ({ ...activity, host })));
   for (const second of all.filter(({ fromMs }) => fromMs >= round.fromMs)) {
     for (const first of all) {
-      if (first.host === second.host || first.fromMs > second.fromMs || first.untilMs <= second.fromMs) continue;
+      if (first === second || first.fromMs > second.fromMs || first.untilMs <= second.fromMs) continue;
       if (!areRivals(round, first, second)) continue;
       const overlap = { fromMs: second.fromMs, untilMs: Math.min(first.untilMs, second.untilMs) };
       const use = exemptionOfRival(round, first.host, first, overlap);
@@ -47,11 +47,11 @@ export function needlessStop(round: RoundRecord): Verdict {
   return { finding: undefined, uses };
 }
 
-function areRivals({ writers, offAtMs }: RoundRecord, first: Activity, second: Activity): boolean {
+function areRivals({ writers }: RoundRecord, first: Activity, second: Activity): boolean {
   const workload = workloadOf(second.pod);
   const writer = writers.get(workload);
   if (writer === undefined) return workload === "queue" && first.pod === second.pod;
-  if (workloadOf(first.pod) !== workload || second.fromMs >= offAtMs) return false;
+  if (workloadOf(first.pod) !== workload) return false;
   return writer.owner === "statefulset" || writer.access !== "ReadWriteMany";
 }
 

@@ -60,6 +60,7 @@ async function follow(site: Site, problem: Problem): Promise<void> {
   if (["maintenance", "upgradeFailed", "rotationHeld", "replacedKeyOpensBackups"].includes(code))
     await server.triarch(...command);
   if (code === "volumeMissing") await giveUpVolume(site, problem);
+  if (code === "machineAwaited") await accountFor(site, command);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
   if (code === "recoveryKeyNotExported") await exportKey(site, command, remedy);
   const [, node] = /`kubectl delete node (s\d+)` if it is gone/.exec(remedy) ?? [];
@@ -67,6 +68,13 @@ async function follow(site: Site, problem: Problem): Promise<void> {
     site.say(`${server.name}$ kubectl delete node ${node}`);
     await server.api("DELETE", `/api/v1/nodes/${node}`);
   }
+}
+
+/** Only a machine that no longer exists is declared off. On a removed server triarch is started, and exits by itself. */
+async function accountFor(site: Site, command: readonly string[]): Promise<void> {
+  const name = command.at(-1) ?? "";
+  [...site.removed].find((host) => host.name === name)?.launch();
+  if (site.destroyed.has(name)) await site.server.triarch(...command);
 }
 
 /** An upgrade that has failed beside an accident is repeated only when the cluster is healthy. */

@@ -35,7 +35,7 @@ export async function setUp(site: Site): Promise<void> {
     await deployShop(site);
     await deployStorefront(site);
     if (site.hasContainers) await deployMesh(site);
-    if (site.topology.failover) await deployQueue(site);
+    if (site.hasQueue) await deployQueue(site);
     await deployWriters(site);
   });
   if (topology.backups === "default") return;

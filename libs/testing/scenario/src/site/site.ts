@@ -49,6 +49,8 @@ export class Site implements Surroundings {
   readonly hosts = new Set<Host>();
   /** Servers that were removed, and still have their disks. */
   readonly removed = new Set<Host>();
+  /** The names of the servers whose machines no longer exist. */
+  readonly destroyed = new Set<string>();
   /** Hosts in an accident, on which the operator begins no command. */
   readonly impaired = new Set<Host>();
   /** Its servers have a small quota, so that filling it is cheap. */
@@ -106,6 +108,11 @@ export class Site implements Surroundings {
   /** The value of the setting. */
   get nodeFailover(): string {
     return this.model.settings.get("node-failover") ?? (this.topology.failover ? "10s" : "0");
+  }
+
+  /** The StatefulSet without volumes, which the checks of promise 12 watch beside the writers. */
+  get hasQueue(): boolean {
+    return this.topology.failover || this.writers.size > 0;
   }
 
   get hasContainers(): boolean {

@@ -54,7 +54,7 @@ export const identity = {
 };
 
 /** No write is in flight at its time, so the model knows the state exactly. */
-async function takeCheckpoint({ site, writer }: Context): Promise<Model["checkpoints"][number]> {
+export async function takeCheckpoint({ site, writer }: Context): Promise<Model["checkpoints"][number]> {
   await awaitClaim(site);
   await writer.stop();
   const names = await checkWrites(site);

@@ -18,6 +18,7 @@ import { operatingSystem } from "./operating-system.ts";
 import { pools } from "./pools.ts";
 import { recoveryKeys } from "./recovery-keys.ts";
 import { rehearsal } from "./rehearsal.ts";
+import { removals } from "./removals.ts";
 import { restores } from "./restores.ts";
 import { stalls } from "./stalls.ts";
 import type { StepKind } from "./step-kind.ts";
@@ -51,7 +52,10 @@ export const nodeKinds: ReadonlyMap<string, StepKind> = new Map(
   Object.entries({ ...lostNode, ...nodeAccidents, ...nodeCommands, ...stalls, ...fullStore }),
 );
 
-const allKinds = new Map([...stepKinds, ...laterKinds, ...nodeKinds, ...labKinds]);
+/** Only the seeds from `firstRemovalSeed` on have them. */
+export const removalKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries(removals));
+
+const allKinds = new Map([...stepKinds, ...laterKinds, ...nodeKinds, ...removalKinds, ...labKinds]);
 
 export function kindOf(name: string): StepKind {
   const kind = allKinds.get(name);

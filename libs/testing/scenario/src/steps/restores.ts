@@ -185,6 +185,7 @@ async function replaceServers(site: Site, lost: readonly Host[], successors: rea
   site.removed.clear();
   for (const host of lost) site.hosts.delete(host);
   for (const host of lost) await host.machine.destroy();
+  for (const { name } of lost) site.destroyed.add(name);
 }
 
 function identityFlags({ name, machine }: Host): readonly string[] {
