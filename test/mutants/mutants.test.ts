@@ -3,6 +3,7 @@ import { join } from "node:path";
 import t from "tap";
 import { diskImageFaults, releasedFaults, shellFaults } from "../scenario/planted-faults.ts";
 import { fenceFaults } from "../scenario/planted-fence-faults.ts";
+import { holderFaults } from "../scenario/planted-holder-faults.ts";
 import { allMutants } from "./all-mutants.ts";
 import { mutantTest } from "./mutant-test.ts";
 import { StaleMutant, Workspace } from "./workspace.ts";
@@ -18,7 +19,14 @@ t.test("a mutant whose text is not there any more is out of date, and changes no
   const file = "libs/store/raft/src/quorum/joint.ts";
   const edits = [{ file, search: "a string that is not in the file", replacement: "" }];
   const mutant = { name: "old", breaks: "", edits, catcher: { kind: "core", seeds: 1 }, expected: [] } as const;
-  for (const current of [...allMutants, ...releasedFaults, ...diskImageFaults, ...shellFaults, ...fenceFaults]) {
+  for (const current of [
+    ...allMutants,
+    ...releasedFaults,
+    ...diskImageFaults,
+    ...shellFaults,
+    ...fenceFaults,
+    ...holderFaults,
+  ]) {
     await t.resolves(
       workspace.with(current, async () => undefined),
       `${current.name} is up to date`,

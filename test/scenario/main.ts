@@ -47,7 +47,7 @@ function plan(): Plan {
   const unsimulated = saved === undefined || real || print ? [] : partsNeedingLab(saved);
   if (unsimulated.length > 0) throw new Error(`the simulation has no ${unsimulated.join(", ")}; pass --real`);
   if (saved?.script !== undefined && values.failover) throw new Error("a script sets node failover itself");
-  const first = wholeNumber("seed", values.seed ?? (saved && "1"), 2 ** 31);
+  const first = wholeNumber("seed", values.seed ?? (saved && "1"), 2 ** 32 - 1);
   const roundCount = wholeNumber("rounds", rounds ?? "5", 30);
   const jobs = Array.from({ length: wholeNumber("seeds", seeds, 100_000) }, (_, index): Job => {
     const seed = first + index;

@@ -4,7 +4,7 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { firstWriterSeed, generateScenario } from "@triarch/scenario";
+import { firstRemovalSeed, firstWriterSeed, generateScenario } from "@triarch/scenario";
 import { runSimulated, type Job, type Result } from "./run-simulated.ts";
 
 const [seedsPerCore = 10, rounds = 3] = process.argv.slice(2).map(Number);
@@ -27,8 +27,8 @@ t.test("the promises hold for today's seeds", { timeout }, async (t) => {
   const first = Math.floor(Date.now() / 86_400_000) * seedsPerDay;
   const jobsOf = (core: number): Job[] =>
     Array.from({ length: seedsPerCore }, (_, index) => {
-      // Every third seed has writers.
-      const seed = first + core * seedsPerCore + index + (index % 3 === 2 ? firstWriterSeed : 0);
+      const range = [0, firstWriterSeed, 0, firstRemovalSeed, 0][index % 5] ?? 0;
+      const seed = first + core * seedsPerCore + index + range;
       return { name: `seed-${seed}`, seed, scenario: generateScenario(seed, rounds) };
     });
   const shares = Array.from({ length: availableParallelism() }, (_, core) => jobsOf(core));

@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Test } from "tap";
-import { firstWriterSeed, formatScenario, generateScenario } from "@triarch/scenario";
+import { formatScenario, generateScenario } from "@triarch/scenario";
 import { Workspace } from "../mutants/workspace.ts";
 import { top } from "../support/cluster.ts";
 import { runProgram } from "../support/command.ts";
@@ -13,9 +13,8 @@ const seedsMax = 10_000;
 /** The lab builds the package from the copy, and installs it with the commands of the guides. */
 const forLab = ["apps", "deploy", "docs", "LICENSE", "package-lock.json", "tsconfig.json", "tsconfig.base.json"];
 
-function* matchingSeeds({ rounds, hasWriters, scenario }: PlantedFault): Generator<number> {
-  const first = hasWriters === true ? firstWriterSeed : 1;
-  for (let seed = first; seed < first + seedsMax; seed++) {
+function* matchingSeeds({ rounds, firstSeed = 1, scenario }: PlantedFault): Generator<number> {
+  for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     const generated = generateScenario(seed, rounds);
     if (generated.topology.version === "current" && scenario.test(formatScenario(generated))) yield seed;
   }

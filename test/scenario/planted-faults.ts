@@ -6,8 +6,8 @@ export interface PlantedFault {
   readonly edits: readonly Edit[];
   /** Only the first generated scenarios of so many rounds whose files match are run. */
   readonly rounds: number;
-  /** They are those of the seeds with writers. */
-  readonly hasWriters?: true;
+  /** Of the seeds that are searched. Default: 1. */
+  readonly firstSeed?: number;
   readonly scenario: RegExp;
   readonly finding: RegExp;
 }

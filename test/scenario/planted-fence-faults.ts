@@ -1,4 +1,5 @@
 // Faults of node failover that generated scenarios must find, as edits to today's sources.
+import { firstWriterSeed } from "@triarch/scenario";
 import type { PlantedFault } from "./planted-faults.ts";
 
 const guard = "apps/node-guard/src/guard.ts";
@@ -15,7 +16,7 @@ export const fenceFaults: readonly PlantedFault[] = [
       },
     ],
     rounds: 1,
-    hasWriters: true,
+    firstSeed: firstWriterSeed,
     scenario: /\nlost-node host=writer by=link-and-disk [^&]*$/,
     // A pod that is fenced in place loses its readiness just before the others' successors start.
     finding: /promise 12 .*(while it ran|although it still runs)/,
@@ -30,7 +31,7 @@ export const fenceFaults: readonly PlantedFault[] = [
       },
     ],
     rounds: 1,
-    hasWriters: true,
+    firstSeed: firstWriterSeed,
     scenario: /workers=true.*\nstalled-disk host=servers path=(all|data) seconds=45 [^&]*$/s,
     finding: /promise 12 .*was killed .*a whole lease/,
   },
@@ -44,7 +45,7 @@ export const fenceFaults: readonly PlantedFault[] = [
       },
     ],
     rounds: 1,
-    hasWriters: true,
+    firstSeed: firstWriterSeed,
     scenario: /workers=true(?=.*full-store after=0)(?=.*failed-switch seconds=30 after=[1-9])/s,
     finding: /promise 12 .*stays down at the store's quota/,
   },
@@ -59,12 +60,12 @@ export const fenceFaults: readonly PlantedFault[] = [
       },
     ],
     rounds: 1,
-    hasWriters: true,
+    firstSeed: firstWriterSeed,
     scenario: /pace=slow.*\nfailed-switch seconds=5 [^&]*$/s,
     finding: /promise 12 .*was killed .*a whole lease/,
   },
   {
-    name: "the removal of a server frees the pods of every node",
+    name: "the removal of a server deletes the pods of every node",
     edits: [
       {
         file: "libs/ops/admin/src/members/server-members.ts",
@@ -76,6 +77,6 @@ export const fenceFaults: readonly PlantedFault[] = [
     ],
     rounds: 1,
     scenario: /workers=true .*failover=true pace=slow.*\nremove \S+ through=supervisor [^&]*$/,
-    finding: /promise 12 .*while it ran/,
+    finding: /promise 12 .*was stopped .*a whole lease/,
   },
 ];

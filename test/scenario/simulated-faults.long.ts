@@ -3,8 +3,9 @@ import t from "tap";
 import { expectFound, isSelected, timeout } from "./plant.ts";
 import { diskImageFaults, releasedFaults, shellFaults } from "./planted-faults.ts";
 import { fenceFaults } from "./planted-fence-faults.ts";
+import { holderFaults } from "./planted-holder-faults.ts";
 
-const faults = [...releasedFaults, ...diskImageFaults, ...shellFaults, ...fenceFaults];
+const faults = [...releasedFaults, ...diskImageFaults, ...shellFaults, ...fenceFaults, ...holderFaults];
 const attemptsMax = 4;
 
 t.setTimeout(faults.length * timeout);

@@ -9,7 +9,7 @@ export const containerFiles: readonly string[] = [
 /** In the integration tier. They move much data, measure memory, start programs or wait for real time. */
 export const slowFiles: readonly string[] = [
   "apps/apiserver/test/{list-memory,masters,standalone}.test.ts",
-  "apps/controller-manager/test/{node-failover,notices,program,recorded,recorded-nodes,simulation}.test.ts",
+  "apps/controller-manager/test/{lost-holders,node-failover,notices,program,recorded,recorded-nodes,simulation}.test.ts",
   "apps/kube-proxy/test/{broken-pod-network,lost-node,node-network,rules-in-kernel,wireguard}.test.ts",
   "apps/kubelet/test/{hollow-node,hung-volumes,isolated-files,node-identity,path-confinement}.test.ts",
   "apps/triarch/test/{envtest,wal-commands}.test.ts",

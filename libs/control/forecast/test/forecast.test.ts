@@ -61,7 +61,7 @@ t.test("without it, a terminating pod keeps its name, its attachment and its cla
     packed: "moves 355 noFailover colocated",
     db: "waits noFailover",
     attached: "waits noFailover",
-    onePod: "unplaceable constraints",
+    onePod: "waits noFailover",
   });
 });
 

@@ -66,7 +66,7 @@ async function started(t: Test) {
   };
   const records = async () => {
     const { body } = await call("GET", `${leasesIn("kube-system")}?labelSelector=${holderLabel}`);
-    return (body["items"] as Lease[]).map((lease) => holderRecordOf(lease)!);
+    return (body["items"] as readonly Lease[]).map((lease) => holderRecordOf(lease)!);
   };
   const forget = (id: string, node: string, mayBeLost = false) =>
     call(

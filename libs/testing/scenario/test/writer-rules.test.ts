@@ -95,7 +95,8 @@ t.test("no removal and no restore excuses a second writer", async (t) => {
 });
 
 t.test("an exemption ends a minute after its cause", async (t) => {
-  const stopAt = (at: number) => stop("\nrestore", "stopped", at, grant("restored", 40, 45, 1));
+  const stopAt = (at: number) =>
+    outcomeOf(needlessStop(round("", node("a", ran("writer1-a", 2, at, "stopped"), grant("restored", 40, 45, 1)))));
   t.strictSame([stopAt(45 + exemptSeconds), stopAt(46 + exemptSeconds)], ["restored a", "found"]);
 });
 
