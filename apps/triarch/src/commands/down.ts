@@ -1,4 +1,4 @@
-import { cleanUpNodes, quorumRisk } from "@triarch/host/internal";
+import { cleanUpNodes, quorumRisk, reportRemovedPods } from "@triarch/host/internal";
 import {
   heldVolumes,
   linkedVolumeRoots,
@@ -34,6 +34,7 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
   await progress.step("Removing containers and networks", () =>
     kind === "local" ? takeDown(spec, paths, { platform }) : cleanUpNodes(topologyOf(directory), { platform }),
   );
+  if (kind !== "local") await reportRemovedPods(topologyOf(directory), { platform });
   if (options.deleteData === true) {
     // Now that the kubelet has stopped, no volume can appear after the check.
     const held = options.deleteVolumes === true ? [] : await heldVolumes(paths.root, { platform });

@@ -9,6 +9,7 @@ t.test("a machine with claims that one list omitted is looked for again, and nev
     [["m0"], "failed"],
     [[], "succeeded"],
   ] as const) {
+    const gone: string[] = [];
     const context: CallContext = {
       provider: {
         create: async () => undefined,
@@ -18,10 +19,12 @@ t.test("a machine with claims that one list omitted is looked for again, and nev
       timeoutMs: 1_000,
       after: () => ({ [Symbol.dispose]: () => undefined }),
       signal: new AbortController().signal,
+      onGone: async (name) => void gone.push(name),
     };
     const calls = new ProviderCalls(new FakeClock());
     calls.ensureDeleted(machine, context, { mayDestroy: false });
     await setImmediate();
     t.equal(calls.stateOf(machine)?.kind, kind);
+    t.strictSame(gone, kind === "succeeded" ? ["m0"] : [], "only then are its pods released");
   }
 });

@@ -46,3 +46,4 @@ export { probeVirtualIp } from "./peers/virtual-ip-probe.ts";
 export { callServer } from "./join/join-client.ts";
 export { type LedgerResponse, type Renewal } from "./run/key-routes.ts";
 export { recoveryKeyNotice } from "./keys/recovery-key-notice.ts";
+export { reportRemovedPods } from "./peers/stop-report.ts";

@@ -1,4 +1,4 @@
-// A host that has stopped its pods for good says so, which releases its holder record (ADR 23). It may have been removed
+// A host that has stopped its pods says so, which releases its holder record (ADR 23). It may have been removed
 // and have no valid certificate, so it proves who it is with the secret of that record.
 import { join } from "node:path";
 import { ifExists, serverClient } from "@triarch/access/internal";
@@ -6,8 +6,9 @@ import { clusterControllers, holderIdOf } from "@triarch/auth/internal";
 import { resourceRefs } from "@triarch/client/internal";
 import { holderKeyFile, holderLeaseKey } from "@triarch/failover";
 import type { Topology } from "@triarch/host-files/internal";
+import { signalPodProcesses } from "@triarch/machine/internal";
 import { readOptionalFile } from "@triarch/pki/internal";
-import type { Platform } from "@triarch/platform";
+import type { Platform, WithPlatform } from "@triarch/platform";
 import { HttpFailure } from "@triarch/supervisor/internal";
 import { callServer } from "../join/join-client.ts";
 
@@ -19,15 +20,20 @@ const timeoutMs = 3_000;
  */
 export async function reportStop(platform: Platform, { paths, urls, workers }: Topology): Promise<void> {
   for (const { name: node, dataDir } of workers) {
-    const file = join(dataDir, holderKeyFile);
-    const secret = (await readOptionalFile(file, { platform }))?.trim();
+    const secret = (await readOptionalFile(join(dataDir, holderKeyFile), { platform }))?.trim();
     if (secret === undefined) continue;
     const caPem = await platform.files.readFile(join(paths.pki, "ca.crt"), "utf8");
     const request = { platform, body: { node, secret }, timeoutMs };
     await Promise.any(urls.api.map((apiUrl) => callServer({ apiUrl, caPem }, "stopped", request)));
-    // A later kubelet makes another, so neither a repeated report nor an image of this disk releases its pods.
-    await platform.files.rm(file, { force: true });
   }
+}
+
+/** For `triarch down`, whose removal of the containers does nothing while their runtime is down. */
+export async function reportRemovedPods(topology: Topology, { platform }: WithPlatform): Promise<void> {
+  const uidsIn = (dataDir: string) => platform.files.readdir(join(dataDir, "pods")).catch(() => []);
+  const uids = (await Promise.all(topology.workers.map(({ dataDir }) => uidsIn(dataDir)))).flat();
+  // Without the report, `triarch status` says what is awaited.
+  if (signalPodProcesses(platform, uids, 0) === 0) await reportStop(platform, topology).catch(() => undefined);
 }
 
 /** Serves POST /v1/stopped. The response does not say whether there was a record. */

@@ -1,4 +1,6 @@
 // Stops the pods of a host that has been removed, and tells the servers, so that their successors may start (ADR 23).
+import { join } from "node:path";
+import { holderKeyFile } from "@triarch/failover";
 import { processesOf } from "@triarch/host-files/internal";
 import { tryCommand } from "@triarch/machine/internal";
 import { messageOf, OperationError } from "@triarch/reporting";
@@ -14,7 +16,7 @@ export async function stopRemovedPods(host: InstalledHost, logger: Logger): Prom
   const { platform, topology } = host;
   const [worker] = topology.workers;
   const kubelet = processesOf(topology, { platform }).find(({ name }) => name === worker?.kubelet.process);
-  if (kubelet === undefined) return;
+  if (worker === undefined || kubelet === undefined) return;
   const [file, ...args] = kubelet.command;
   const { exitCode, stderr } = await tryCommand(file, [...args, "--stop-pods"], { platform, timeoutMs: stopTimeoutMs });
   if (exitCode !== 0) {
@@ -24,9 +26,13 @@ export async function stopRemovedPods(host: InstalledHost, logger: Logger): Prom
     });
   }
   logger.warn({}, "stopped the pods of this host, because it is not part of the cluster");
-  await reportStop(platform, topology).catch((error: unknown) => {
+  try {
+    await reportStop(platform, topology);
+    // If the host joins again it makes another, so that an image of this disk cannot release the pods that it has then.
+    await platform.files.rm(join(worker.dataDir, holderKeyFile), { force: true });
+  } catch (error) {
     const [first = error] = error instanceof AggregateError ? (error.errors as unknown[]) : [];
     const remedy = `run \`triarch host confirm-off ${host.spec.name}\` on a server if \`triarch status\` there waits for it`;
     logger.warn({ error: messageOf(first), remedy }, `cannot tell a server that the pods have stopped; ${remedy}`);
-  });
+  }
 }
