@@ -49,6 +49,7 @@ t.test("status names what is awaited, with the command", async (t) => {
     await linesFor({ id: "silent", node: "silent", pods: [], unknown }),
     /has not reported.*confirm-off silent`$/,
   );
+  t.match(await linesFor({ id: "live", node: "live", pods: [], unknown }), /has not reported.*; wait until/);
   const lost = { id: "silent", node: "silent", pods: [], unknown: { ...unknown, mayBeLost: true } };
   t.match(await linesFor(lost), /`kubectl delete node silent` if it is gone for good$/);
 });

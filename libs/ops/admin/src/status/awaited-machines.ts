@@ -1,7 +1,7 @@
 // The holder records (ADR 23), and the machines for whose word pods are waiting.
 import { guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { holderLabel, holderRecordOf, isOfNode, listedNames, podKeyOf, type HolderRecord } from "@triarch/failover";
+import { holderRecordOf, isOfNode, listedNames, podKeyOf, type HolderRecord } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 import type { StatusProblem } from "../cluster/problem.ts";
 
@@ -25,7 +25,7 @@ interface Objects {
 
 export async function readAwaitedMachines(platform: Platform, client: Pick<KubeClient, "list">): Promise<Holder[]> {
   const [leases, nodes, heartbeats] = await Promise.all([
-    client.list<Lease>(resourceRefs.leases, { namespace: guardNamespace, labelSelector: holderLabel }),
+    client.list<Lease>(resourceRefs.leases, { namespace: guardNamespace }),
     client.list<Node>(resourceRefs.nodes),
     client.list<Lease>(resourceRefs.leases, { namespace: "kube-node-lease" }),
   ]);
@@ -47,10 +47,12 @@ export function holdersOf({ leases, nodes, nodeLeases }: Objects, nowMs: number)
 
 /** The pods that a silent node with a Node holds are in that Node's condition. */
 export function awaitedMachineProblems(holders: readonly Holder[]): readonly StatusProblem[] {
-  return holders.flatMap(({ record: { node, pods, unknown }, hasNode }): StatusProblem[] => {
+  return holders.flatMap(({ record: { node, pods, unknown }, hasNode, isResponding }): StatusProblem[] => {
     const statement = `make sure that the machine is off, then run \`triarch host confirm-off ${node}\``;
     if (unknown !== undefined) {
       const message = `${node} has not reported its pods since the cluster was restored, so no pod of a StatefulSet or with a single-writer claim starts`;
+      const pending = "wait until it has stopped the pods that the restore has undone, and upgrade it if it runs 0.6";
+      if (isResponding) return [{ code: "machineAwaited", message, remedy: pending }];
       const lost = unknown.mayBeLost && hasNode ? `\`kubectl delete node ${node}\` if it is gone for good` : statement;
       return [
         { code: "machineAwaited", message, remedy: `start triarch there and let it reach the servers, or ${lost}` },
