@@ -33,5 +33,6 @@ export const ownProcessFiles: readonly string[] = [
   "libs/network/iptables/test/rule-set.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
-  "libs/store/etcd-server/test/{ballast,snapshot-memory}.test.ts",
+  "libs/store/etcd-server/test/ballast.test.ts",
+  "libs/store/etcd-server/test/snapshot-memory.test.ts",
 ];

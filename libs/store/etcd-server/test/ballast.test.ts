@@ -32,7 +32,8 @@ t.test("a writer that takes every block stops neither the member nor a deletion 
   });
   const options = { dataDir: join(disk, "store"), ballastBytes: 2 ** 30, sweepIntervalMs: 50 };
   execFileSync("cp", ["-a", cluster.dir("m1"), options.dataDir]);
-  const pieces = (): number => readdirSync(join(options.dataDir, "member/ballast")).length;
+  const pieces = (): number =>
+    readdirSync(join(options.dataDir, "member/ballast")).filter((name) => /^\d/.test(name)).length;
   let fills = 0;
   const fill = (): void => {
     const script = 'fallocate -l 1G "$0"; dd if=/dev/zero of="$0.rest" bs=4k count=20000 conv=fsync';

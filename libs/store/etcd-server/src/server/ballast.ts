@@ -18,6 +18,8 @@ const logAheadBytes = 8 * 1024 * 1024;
 /** While the disk has room. */
 const reviewIntervalMs = 5_000;
 const statBlockBytes = 512;
+/** A piece gets its number only when it has its blocks, so that a crash leaves none that is counted and empty. */
+const unfinishedPiece = "new";
 
 interface BallastOptions {
   readonly dataDir: string;
@@ -75,7 +77,7 @@ class Ballast {
   async #review(given: BallastState): Promise<void> {
     const { files, clock } = this.#platform;
     const { ballast, log, database } = this.#dir;
-    this.#pieces = await this.#list(ballast);
+    this.#pieces = (await this.#list(ballast)).filter((name) => name !== unfinishedPiece);
     // The folder's time outlasts a restart. After a step of the clock, a piece is released early rather than late.
     const changedAtMs = this.#pieces.length === 0 ? 0 : (await files.stat(ballast)).mtimeMs;
     const unchangedMs = Math.abs(clock.nowMs() - changedAtMs);
@@ -100,11 +102,12 @@ class Ballast {
     const { files } = this.#platform;
     let number = 0;
     while (this.#pieces.includes(String(number))) number += 1;
-    const path = join(this.#dir.ballast, String(number));
+    const path = join(this.#dir.ballast, unfinishedPiece);
     await files.mkdir(this.#dir.ballast, { recursive: true });
     const isAllocated = await this.#allocate(path, constants.O_CREAT, pieceBytes);
     // ZFS reports success and allocates nothing.
     if (isAllocated && (await files.stat(path)).blocks * statBlockBytes >= pieceBytes) {
+      await files.rename(path, join(this.#dir.ballast, String(number)));
       this.#pieces.push(String(number));
       return true;
     }
