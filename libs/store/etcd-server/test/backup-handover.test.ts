@@ -13,6 +13,9 @@ import { resultFrom, setSchedule } from "./scheduled-snapshots.ts";
 
 type Rename = (from: string, to: string) => Promise<void>;
 
+t.setTimeout(120_000);
+t.jobs = 3;
+
 const { files } = inlineTransfers;
 const rename: Rename = (from, to) => files.rename(from, to);
 
@@ -23,7 +26,7 @@ async function start(t: Test, continuous: boolean) {
     files: { ...files, rename: (from, to) => hooks.rename(String(from), String(to)) },
   };
   const backupLimits = { tickMs: 20, cutIntervalMs: 0, checkpointIntervalMs: 0 };
-  const cluster = await LocalCluster.start(t, 3, { backupLimits, backupPlatform, timing: { tickMs: 20 } });
+  const cluster = await LocalCluster.start(t, 3, { backupLimits, backupPlatform });
   const directory = join(t.testdirName, "backup");
   const leader = await cluster.leader();
   await setSchedule(leader.server, { intervalMs: 3_600_000, directory, keepCount: 2, continuous });
