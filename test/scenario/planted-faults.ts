@@ -19,7 +19,7 @@ function edit(file: string, search: string, replacement: string): Edit {
 const restoreNamespace = "recovery/src/namespace/restore-namespace";
 const recoveryWriter = "backups/src/controller/recovery-writer";
 
-/** Release 0.3.0 or 0.4.0 had these. */
+/** A release had each of these. */
 export const releasedFaults: readonly PlantedFault[] = [
   {
     name: "a copy keeps the virtual IP",
@@ -27,6 +27,20 @@ export const releasedFaults: readonly PlantedFault[] = [
     rounds: 1,
     scenario: /cluster/,
     finding: /promise 7 .*virtual IP/,
+  },
+  {
+    name: "a copy keeps the CAs",
+    edits: [edit("recovery/src/restore/restored-keys", " === true || options.copy === true;", " === true;")],
+    rounds: 1,
+    scenario: /cluster/,
+    finding: /promise 7 .*accepts its credentials/,
+  },
+  {
+    name: "a copy holds no namespace",
+    edits: [edit("recovery/src/copy/copy-rows", "...workloadEditors,", "")],
+    rounds: 1,
+    scenario: /cluster/,
+    finding: /promise 7 .*is not held/,
   },
   {
     name: "the default backups lack the keys of Secrets",
