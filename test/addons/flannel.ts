@@ -54,7 +54,8 @@ export async function testFlannel(t: Test, runtime: Runtime): Promise<void> {
   await replacePods(s1);
   await Promise.all(servers.map((server) => server.stop()));
   await s1.triarch("snapshot", "restore", snapshot);
-  await Promise.all(servers.map((server) => server.start("server")));
+  await s1.start("server");
+  await Promise.all(servers.filter((server) => server !== s1).map((server) => server.start("server")));
   await healthy(s1, servers.length);
   await t.rejects(s1.kubectl("get", "configmap", "too-late"), /NotFound/, "the cluster is restored");
   await checkNetwork(t, servers);

@@ -91,11 +91,19 @@ t.test("three servers", options, async (t) => {
     t.same([await storesAside(s1), await storesAside(s2)], [1, 1], "the old stores are kept");
   });
 
-  await t.test("after a restore, old servers that resumed the old store give it up", async (t) => {
+  await t.test("a restored server supersedes old servers only while they have no quorum", async (t) => {
     await Promise.all(servers.map((server) => server.crash()));
     await s1.triarch("snapshot", "restore", snapshot);
     await Promise.all([s2.start("server"), s3.start("server")]);
+    await s2.kubectl("create", "configmap", "resumed");
+    t.match(await s1.try("server"), { exitCode: 1, stderr: /original cluster has responded/ });
+    t.same(await configMaps(s3), ["early", "late", "recovered", "resumed"], "they keep serving");
+
+    // s2 keeps running on the old store.
+    await s3.crash();
+    await until("the restore", patienceMs, () => s1.triarch("snapshot", "restore", snapshot));
     await s1.start("server");
+    await s3.start("server");
     await healthy(s1, 3);
     for (const server of servers) t.same(await configMaps(server), ["early"], server.name);
     await t.resolves(runPod(s2, "restored"), "the agent has followed");
