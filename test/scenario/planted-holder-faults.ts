@@ -39,7 +39,7 @@ export const holderFaults: readonly PlantedFault[] = [
       replacement: "claims: []",
     },
   ),
-  fault("a restore believes the holders of the past", /pace=slow.*\nrestore-after change=drain agent=stopped/s, {
+  fault("a restore believes the holders of the past", /pace=slow.*\nrestore-after change=drain agent=running/s, {
     file: "libs/ops/recovery/src/present/forget-holders.ts",
     search: "recordsAfterRestore({ ...facts, past: holdersIn(rows) })",
     replacement: "holdersIn(rows).records",
