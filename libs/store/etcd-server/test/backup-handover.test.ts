@@ -42,8 +42,13 @@ async function handOver(t: Test, adopt: Rename): Promise<void> {
   const markedAt = () => markers.map((marker) => statSync(marker, { throwIfNoEntry: false })?.mtimeMs);
   await waitFor(async () => !markedAt().includes(undefined));
   const before = markedAt();
-  await leader.server.put({ key: utf8("/registry/leases/a"), value: utf8("1") });
-  await waitFor(async () => changes().some((name) => name.startsWith(".quiet-")));
+  const reaches = (prefix: string, revision: number) =>
+    changes().some((name) => name.startsWith(prefix) && Number(/-r\d+-r(\d+)-/.exec(name)?.[1]) >= revision);
+  // A segment removes the checkpoint, so none may be due when the leader stops.
+  const loud = await leader.server.put({ key: utf8("/k"), value: utf8("before") });
+  await waitFor(async () => reaches("triarch-", loud.header!.revision));
+  const quiet = await leader.server.put({ key: utf8("/registry/leases/a"), value: utf8("1") });
+  await waitFor(async () => reaches(".quiet-", quiet.header!.revision));
   let isAdopted = false;
   hooks.rename = (from, to) => {
     if (!basename(from).startsWith(".quiet-")) return rename(from, to);
@@ -53,8 +58,7 @@ async function handOver(t: Test, adopt: Rename): Promise<void> {
   await cluster.stop(leader.name);
   const { server } = await cluster.leader();
   const { header } = await server.put({ key: utf8("/k"), value: utf8("v") });
-  const lastRevisionOf = (name: string) => Number(/^triarch-.*-r\d+-r(\d+)-/.exec(name)?.[1] ?? 0);
-  await waitFor(async () => changes().some((name) => lastRevisionOf(name) >= header!.revision));
+  await waitFor(async () => reaches("triarch-", header!.revision));
   t.ok(isAdopted);
   t.strictSame(await resultFrom(server, 0), first, "no failure is recorded, and no snapshot is due");
   t.strictSame(markedAt(), before, "the next leader's marker was there before, and is not rewritten");

@@ -40,8 +40,9 @@ export class LocalCluster {
   static async start(t: Teardown, size: number, options: ClusterOptions = {}): Promise<LocalCluster> {
     const ports = await freePorts(size);
     const members = ports.map((port, i) => ({ name: `m${i + 1}`, peerUrls: [`http://127.0.0.1:${port}`] }));
-    const cluster = new LocalCluster(t.testdir({}), members, options);
+    // tap removes the directory before it runs a teardown that is registered later, while members still write there.
     t.teardown(() => cluster.close());
+    const cluster = new LocalCluster(t.testdir({}), members, options);
     await Promise.all(members.map(({ name }) => cluster.startMember(name)));
     return cluster;
   }
