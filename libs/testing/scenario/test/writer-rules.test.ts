@@ -100,6 +100,14 @@ t.test("an exemption ends a minute after its cause", async (t) => {
   t.strictSame([stopAt(45 + exemptSeconds), stopAt(46 + exemptSeconds)], ["restored a", "found"]);
 });
 
+t.test("a guard that is being stopped kills after 12 s without the API and most nodes", async (t) => {
+  const stopping = trouble({ kind: "stopping" });
+  t.equal(stop("", "killed", 23, cutOff), "found");
+  t.equal(stop("", "killed", 23, cutOff, stopping), "allowed");
+  t.equal(stop("", "killed", 15, cutOff, stopping), "found", "too early");
+  t.equal(stop("", "killed", 23, noApi, stopping), "found", "it reaches most nodes");
+});
+
 t.test("a kill needs a whole lease without the API", async (t) => {
   const { finding } = needlessStop(round("", node("a", ran("writer1-a", 0, 50, "killed"))));
   t.equal(finding, "writer1-a was killed on a, although that had not been isolated for a whole lease");

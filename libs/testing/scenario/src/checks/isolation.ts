@@ -8,6 +8,8 @@ export const rebuildingSteps = ["rebuild", "rebuild-at-once"];
 const renewalMs = 2_000;
 /** A node turns to its peers only after this long without a renewal. */
 const outageMs = 8_000;
+/** A guard that is being stopped tries for this long to withdraw its commitment, which then ends. */
+const withdrawalMs = 12_000;
 const stepMs = 100;
 
 /** Whether the node has lacked the API for the whole lease before `atMs`, and most nodes for as long as it called them. */
@@ -21,6 +23,9 @@ export function hasLostLease(round: RoundRecord, host: HostRecord, atMs: number)
     }
     return false;
   };
+  const isStopping = during(troublesOf(host, "stopping"), atMs - round.sampleMs);
+  const isIsolated = (ms: number): boolean => mayLackApi(round, host, ms) && lacksMajority(round, host, ms);
+  if (isStopping && hasLasted(withdrawalMs - marginMs, isIsolated)) return true;
   const lengthMs = round.leaseMs - marginMs;
   return (
     hasLasted(lengthMs, (ms) => mayLackApi(round, host, ms)) &&

@@ -26,7 +26,7 @@ export interface Period {
 
 /** What the scenario has done to a host. "killed" and "stopped" refer to all of triarch's processes. */
 export interface Trouble extends Period {
-  readonly cause: Fault | { readonly kind: "killed" | "stopped" | "unready" | "reboot" | "crashed-guard" };
+  readonly cause: Fault | { readonly kind: "killed" | "stopping" | "stopped" | "unready" | "reboot" | "crashed-guard" };
 }
 
 /** An exemption from promise 12, which a step gives to one host for as long as it acts on that. */
@@ -101,7 +101,7 @@ export class Host {
     if (this.#service === undefined || !this.isRunning) return;
     this.#around.say(`${this.name} is stopped`);
     this.#service.signal("SIGTERM");
-    await this.#awaitExit(this.#service, stopSecondsMax);
+    await this.#awaitExit(this.#service, stopSecondsMax).finally(this.#record({ kind: "stopping" }));
     this.#endedByStart.push(this.#record({ kind: "stopped" }));
   }
 
