@@ -146,6 +146,29 @@ t.test("every port recovers from an expired certificate without a restart", asyn
   t.match(await call("/api/v1/namespaces/default/pods/p/log"), "CN=renewed");
 });
 
+t.test("at its expiry, a certificate loses its watch and its connection to the store", async (t) => {
+  const { certificatePem: cert, keyPem: key } = await issueCertificate(testCa, {
+    commonName: "alice",
+    organizations: ["system:masters"],
+    usages: ["client"],
+    nowMs: Date.now(),
+    validityDays: 4_000 / dayMs,
+  });
+  const alice = new Agent({ connect: { ca, cert, key } });
+  t.teardown(() => alice.destroy());
+  const get = (query: string) => request(`https://${host}:${api}/api/v1/secrets${query}`, { dispatcher: alice });
+  const socket = connect({ host, port: etcd, ca, cert, key }).on("error", () => undefined);
+  const closed = new Promise<number>((resolve) => socket.resume().once("close", () => resolve(Date.now())));
+  const watch = await get("?watch=true");
+  t.equal(watch.statusCode, 200);
+  await t.rejects(watch.body.text());
+  for (const closedAtMs of [Date.now(), await closed]) {
+    const lateMs = closedAtMs - certificateExpiryMs(cert);
+    t.ok(lateMs >= 0 && lateMs < 4_000, `closed ${lateMs} ms after the expiry`);
+  }
+  t.equal((await get("")).statusCode, 401, "also with a resumed session");
+});
+
 t.test("tokens of the previous signing key stay valid until it is removed", async (t) => {
   const newToken = async () =>
     (

@@ -19,7 +19,7 @@ import type { PathRunner } from "../volumes/isolation/isolated-files.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { runningPods } from "./running-pods.ts";
 import { PodStreams } from "./streaming-target.ts";
-import { followTlsFiles, type TlsFiles } from "@triarch/pki/internal";
+import { followTlsFiles, hasExpired, type TlsFiles } from "@triarch/pki/internal";
 
 export interface KubeletServerOptions {
   readonly host: string;
@@ -92,7 +92,7 @@ export async function startKubeletServer(platform: Platform, options: KubeletSer
   const streaming = createStreamingServer({ target: new PodStreams(options), logger: options.logger }, { platform });
   server.on("upgrade", (request, socket, head) => {
     socket.on("error", () => socket.destroy());
-    void rejectionOf(options, request, "/exec").then((rejection) => {
+    void rejectionOf(platform, options, request, "/exec").then((rejection) => {
       if (rejection === undefined && !socket.destroyed && streaming.upgrade(request, socket, head)) return;
       const code = rejection?.code ?? 404;
       const rejectionHead = `HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`;
@@ -127,7 +127,7 @@ async function handle(
   response: ServerResponse,
 ): Promise<void> {
   const url = new URL(request.url ?? "/", "https://kubelet");
-  const rejection = await rejectionOf(options, request, url.pathname);
+  const rejection = await rejectionOf(platform, options, request, url.pathname);
   if (rejection !== undefined) return respond(response, rejection.code, rejection.message);
   if (request.method !== "GET") return respond(response, 405, "only GET is allowed");
   const json = (body: object): void => respond(response, 200, JSON.stringify(body), "application/json");
@@ -187,11 +187,12 @@ async function sendLogs(
 
 /** @param path the path that decides which permission is needed. Every upgrade needs that of exec. */
 async function rejectionOf(
+  { clock }: Platform,
   { auth, nodeName }: KubeletServerOptions,
   request: IncomingMessage,
   path: string,
 ): Promise<{ readonly code: number; readonly message: string } | undefined> {
-  const certificate = certificateOf(request.socket as TLSSocket);
+  const certificate = certificateOf(request.socket as TLSSocket, clock.nowMs());
   if (typeof certificate === "object" && certificate.commonName === apiServerName) return undefined;
   const attributes = kubeletAttributes({ nodeName, method: request.method ?? "", path });
   const credentials = { certificate, authorization: request.headers.authorization };
@@ -205,10 +206,10 @@ async function rejectionOf(
   return decision.allowed ? undefined : decision;
 }
 
-function certificateOf(socket: TLSSocket): Credentials["certificate"] {
+function certificateOf(socket: TLSSocket, nowMs: number): Credentials["certificate"] {
   const subject = socket.getPeerCertificate()?.subject;
   if (subject === undefined) return undefined;
-  if (!socket.authorized) return "untrusted";
+  if (!socket.authorized || hasExpired(socket, nowMs)) return "untrusted";
   return { commonName: [subject.CN ?? []].flat().at(-1) ?? "", organizations: [subject.O ?? []].flat() };
 }
 

@@ -1,5 +1,5 @@
-// TLS verifies a client once, when it connects. The guard closes the connections of clients whose certificate has been
-// revoked since, or whose CA is no longer trusted.
+// TLS verifies a client once, when it connects. The guard closes the connections of clients whose certificate has expired
+// or has been revoked since, or whose CA is no longer trusted.
 import type { X509Certificate } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { Server, TLSSocket } from "node:tls";
@@ -41,12 +41,21 @@ export function isRevokedBy(revoked: ReadonlySet<string>, certificate: Partial<C
 
 /** Node decodes and hashes the whole certificate at each call, and a request needs its caller several times. */
 const certificates = new WeakMap<TLSSocket, ClientCertificate | undefined>();
+const expiries = new WeakMap<TLSSocket, number>();
 
 /** Undefined unless TLS has verified one. */
 export function clientCertificateOf(socket: TLSSocket): ClientCertificate | undefined {
   if (!socket.authorized || socket.destroyed) return undefined;
   if (!certificates.has(socket)) certificates.set(socket, readCertificate(socket));
   return certificates.get(socket);
+}
+
+/** Whether the certificate that TLS has verified is past its end. */
+export function hasExpired(socket: TLSSocket, nowMs: number): boolean {
+  if (!socket.authorized || socket.destroyed) return false;
+  const notAfterMs = expiries.get(socket) ?? Date.parse(socket.getPeerCertificate().valid_to);
+  expiries.set(socket, notAfterMs);
+  return nowMs >= notAfterMs;
 }
 
 function readCertificate(socket: TLSSocket): ClientCertificate | undefined {
@@ -80,10 +89,16 @@ export class ClientGuard {
     this.#timer = platform.timers.poll(options.intervalMs ?? 500, () => this.#poll());
   }
 
-  /** @param onRevoked with `keep`, the server itself rejects the requests on a new connection of a revoked client */
+  /** @param onRevoked with `keep`, the server itself rejects the requests on a new connection of a revoked or expired client */
   watch(server: Server, onRevoked: "close" | "keep"): void {
     server.on("secureConnection", (socket: TLSSocket) => {
       if (!socket.authorized) return;
+      // A resumed session has the result of its first handshake, so it gets here what a full one would give it now.
+      if (hasExpired(socket, this.#platform.clock.nowMs())) {
+        socket.authorized = false;
+        if (onRevoked === "close") socket.destroy();
+        return;
+      }
       this.#reloadAnchors();
       this.#sockets.set(socket, undefined);
       socket.once("close", () => this.#sockets.delete(socket));
@@ -121,6 +136,8 @@ export class ClientGuard {
       for (const { certificate, close } of this.connections()) if (this.isRevoked(certificate)) close();
     }
     this.#reloadAnchors();
+    const nowMs = this.#platform.clock.nowMs();
+    for (const socket of this.#sockets.keys()) if (hasExpired(socket, nowMs)) socket.destroy();
   }
 
   /** If a CA was dropped, closes the connections that no remaining CA trusts. */

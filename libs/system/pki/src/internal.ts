@@ -39,7 +39,7 @@ export { readPolledFile } from "./polled-files.ts";
 export { watchFiles, watchKeyPair } from "./watch-files.ts";
 export type { FileWatcher, WatchOptions } from "./watch-files.ts";
 export { followSecureContext, trustEveryCa } from "./secure-context.ts";
-export { clientCertificateOf, ClientGuard, isRevokedBy, revokedFileBeside } from "./client-guard.ts";
+export { clientCertificateOf, ClientGuard, hasExpired, isRevokedBy, revokedFileBeside } from "./client-guard.ts";
 export type { ClientCertificate } from "./client-guard.ts";
 export {
   addToLedger,

@@ -31,7 +31,7 @@ import { oidcLogin } from "./oidc-login.ts";
 import { loggingRejections } from "./rejection-log.ts";
 import { rejectingRemovedHosts } from "./removed-hosts.ts";
 import { type StoredRoles, storedRoles } from "./stored-roles.ts";
-import { rejectingRevoked } from "./revoked-clients.ts";
+import { distrustingExpired, rejectingRevoked } from "./revoked-clients.ts";
 
 /** The keys of service account tokens. */
 export type ServiceAccountKeys = Pick<ServiceAccountTokensOptions, "signingKeyPem" | "verificationKeysPem">;
@@ -100,13 +100,16 @@ export function createIdentity(platform: Platform, options: IdentityOptions): Id
   const graph = nodeGraph(store);
   const authorizer = createAuthorizer({ rulesFor: roles.rulesFor, nodeGraph: graph });
   return {
-    authenticator: rejectingRevoked(
-      rejectingRemovedHosts(
-        loggingRejections(createAuthenticator({ tokens, verifier, audiences }), options),
-        store,
-        logger,
+    authenticator: distrustingExpired(
+      rejectingRevoked(
+        rejectingRemovedHosts(
+          loggingRejections(createAuthenticator({ tokens, verifier, audiences }), options),
+          store,
+          logger,
+        ),
+        options.guard,
       ),
-      options.guard,
+      clock,
     ),
     configuredTokens,
     authorizer,

@@ -1,7 +1,8 @@
-// Ends the access of revoked client certificates and of removed hosts, also on the connections that they have open.
+// Ends the access of expired and revoked client certificates and of removed hosts, also on the connections that they have open.
 import { failure, objectAt, StatusError, textAt } from "@triarch/apimachinery";
 import { followResource, type ResourceFollower, type ResourceStore } from "@triarch/api-storage/internal";
 import { type Authenticator, hostOfCertificate, isCertificateRevoked } from "@triarch/auth/internal";
+import type { Clock } from "@triarch/base";
 import type { ClientGuard } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry/internal";
@@ -9,6 +10,18 @@ import { boundResource, readFresh } from "./bound-objects.ts";
 import { readHostRecord } from "./removed-hosts.ts";
 
 const retryMs = 1_000;
+
+/** An expired certificate counts as it would on a new connection. The guard closes the connection at its next poll. */
+export function distrustingExpired(authenticator: Authenticator, clock: Clock): Authenticator {
+  return {
+    ...authenticator,
+    authenticate: (credentials) => {
+      const { certificate } = credentials;
+      const isExpired = typeof certificate === "object" && clock.nowMs() >= (certificate.notAfterMs ?? Infinity);
+      return authenticator.authenticate(isExpired ? { ...credentials, certificate: "untrusted" } : credentials);
+    },
+  };
+}
 
 export function rejectingRevoked(authenticator: Authenticator, guard: ClientGuard | undefined): Authenticator {
   if (guard === undefined) return authenticator;

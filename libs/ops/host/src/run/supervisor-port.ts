@@ -9,6 +9,7 @@ import { limitConnections } from "@triarch/listener/internal";
 import {
   clientCertificateOf,
   ClientGuard,
+  hasExpired,
   keyPairPaths,
   readLedger,
   revokedFileBeside,
@@ -111,6 +112,8 @@ export class SupervisorPort {
     this.#requestsBySource.set(source, inFlight() + 1);
     try {
       await this.#rejectRevoked(callerOf(request));
+      if (hasExpired(request.socket as TLSSocket, this.#host.platform.clock.nowMs()))
+        throw new HttpFailure(401, "the client certificate has expired; check the clocks, or issue a new one");
       return await this.#handle(request);
     } finally {
       this.#requestsBySource.set(source, inFlight() - 1);
