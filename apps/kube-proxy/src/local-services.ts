@@ -1,5 +1,13 @@
 // A Service as this host serves it. Pure.
-import { isOnHostAddresses, type Service } from "@triarch/apimachinery";
+import {
+  grantedLbPool,
+  isBalancerNode,
+  isOnHostAddresses,
+  lbPoolLabel,
+  selectsBalancerNodes,
+  wantedLbPool,
+  type Service,
+} from "@triarch/apimachinery";
 import { containsAddress, type ProtectedHosts } from "@triarch/service-rules";
 import { excludeLabel } from "./announcer-election.ts";
 import type { ClusterView } from "./cluster-state.ts";
@@ -18,10 +26,13 @@ const internalRanges = [
 export function asServedHere(service: Service, flags: ProxyFlags, hosts: ProtectedHosts): Service {
   const listed = isOnHostAddresses(service) ? (service.status?.loadBalancer?.ingress ?? []) : [];
   if (listed.length === 0) return flags.host ? { ...withoutNodePorts(service), status: {} } : service;
+  // After an edit of the label, the two differ until the controller has found the ports free in the new pool.
+  const pools = [wantedLbPool(service, hosts.lbPool?.selectsNodes === true), grantedLbPool(service)];
+  const isInPool = pools.every((pool) => pool === "" || pool === hosts.lbPool?.name);
   // Traffic for another host's address is left to that host, so a Node cannot capture any by reporting a foreign one.
   const ips = [
     ...listed.flatMap(({ ip, ipMode }) => (ip !== undefined && ip === flags.virtualIp && ipMode === "VIP" ? [ip] : [])),
-    ...(listed.some(({ ipMode }) => ipMode === "Proxy") ? (hosts.balancerIps ?? []) : []),
+    ...(isInPool && listed.some(({ ipMode }) => ipMode === "Proxy") ? (hosts.balancerIps ?? []) : []),
   ];
   const ingress = ips.map((ip) => ({ ...listed[0], ip, ipMode: "VIP" }));
   return {
@@ -30,13 +41,20 @@ export function asServedHere(service: Service, flags: ProxyFlags, hosts: Protect
   };
 }
 
+export function lbPoolOf(flags: ProxyFlags, nodes: ClusterView["nodes"]): ProtectedHosts["lbPool"] {
+  const name = nodes.get(flags.nodeName)?.metadata?.labels?.[lbPoolLabel];
+  return { name, selectsNodes: selectsBalancerNodes(nodes.list()) };
+}
+
 /** This node's addresses on which it serves the load balancers of the pool `nodes`. */
 export function balancerIpsOf(
   flags: ProxyFlags,
   { interfaceIps, ownIps, openCidrs }: ProtectedHosts,
   { nodes, services }: Pick<ClusterView, "nodes" | "services">,
 ): string[] {
-  if (flags.host || nodes.get(flags.nodeName)?.metadata?.labels?.[excludeLabel] !== undefined) return [];
+  const node = nodes.get(flags.nodeName);
+  if (flags.host || node?.metadata?.labels?.[excludeLabel] !== undefined) return [];
+  if (!isBalancerNode(node, "", selectsBalancerNodes(nodes.list()))) return [];
   const announced = services
     .byIndex("type", "LoadBalancer")
     .filter((service) => !isOnHostAddresses(service))

@@ -5,7 +5,7 @@ import type { Lister } from "@triarch/informer/internal";
 import type { ProtectedHosts } from "@triarch/service-rules";
 import { apiPorts as apiPortsOf, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
-import { balancerIpsOf } from "./local-services.ts";
+import { balancerIpsOf, lbPoolOf } from "./local-services.ts";
 import { openCidrsOf } from "./open-addresses.ts";
 
 /** Beyond this, the address that has not been published for the longest time is forgotten. */
@@ -69,6 +69,7 @@ export function protectedHostsReader(
     return {
       ...hosts,
       balancerIps: services && balancerIpsOf(flags, hosts, { nodes: nodes.lister, services: services.lister }),
+      lbPool: lbPoolOf(flags, nodes.lister),
     };
   };
 }

@@ -1,8 +1,13 @@
 // The hosts' addresses and ports, for a pool that has `nodes` or `virtual-ip`.
 import {
   canonicalAddress,
+  enableLbLabel,
+  isBalancerNode,
   isBehindRouter,
+  lbPoolLabel,
   portKey,
+  selectsBalancerNodes,
+  wantedLbPool,
   type EndpointSlice,
   type LoadBalancerPool,
   type Node,
@@ -35,7 +40,10 @@ export function hostAddressReader(
     ...(hasNodes ? reservedNodePorts : []).map((port) => [port, "the machines (see --reserved-node-ports)"] as const),
     ...controlPlanePorts.map((port) => [port, "the control plane"] as const),
   ]);
-  const facts = (node: Node): string => JSON.stringify([publishedIps(node), isReady(node)]);
+  const facts = (node: Node): string => {
+    const { labels = {} } = node.metadata ?? {};
+    return JSON.stringify([publishedIps(node), isReady(node), labels[enableLbLabel], labels[lbPoolLabel]]);
+  };
   nodes.onChange((event) => {
     if (event.type !== "updated" || facts(event.object) !== facts(event.previous)) changed();
   });
@@ -45,13 +53,13 @@ export function hostAddressReader(
   });
 
   /** If no node can serve it, all are listed, so that the Service keeps its ports. */
-  function nodeIpsOf({ metadata, spec }: Service): string[] {
+  function nodeIpsOf({ metadata, spec }: Service, isSelected: (node: Node) => boolean): string[] {
     const withEndpoints = slices.lister
       .byIndex(namespaceIndex, metadata?.namespace ?? "")
       .filter((slice) => slice.metadata?.labels?.[serviceLabel] === metadata?.name)
       .flatMap((slice) => slice.endpoints ?? [])
       .flatMap(({ nodeName, conditions }) => (conditions?.ready === false ? [] : [nodeName]));
-    const all = nodes.lister.list().filter((node) => publishedIps(node).length > 0);
+    const all = nodes.lister.list().filter((node) => isSelected(node) && publishedIps(node).length > 0);
     const serving = all.filter(
       (node) => isReady(node) && (spec?.externalTrafficPolicy !== "Local" || withEndpoints.includes(objectKey(node))),
     );
@@ -60,19 +68,29 @@ export function hostAddressReader(
     return [...requested, ...listed];
   }
 
-  return (service) => ({
-    virtualIp: hasVirtualIp ? virtualIp : undefined,
-    nodeIps: hasNodes ? nodeIpsOf(service) : [],
-    reservedPorts,
-    usedPorts: () =>
-      new Map([
-        ...services.lister
-          .list()
-          .filter((other) => other !== service)
-          .flatMap(nodePortsOf),
-        ...pods.lister.list().flatMap(hostPortsOf),
-      ]),
-  });
+  return (service) => {
+    const selectsNodes = hasNodes && selectsBalancerNodes(nodes.lister.list());
+    const lbPool = wantedLbPool(service, selectsNodes);
+    const isSelected = (node: Node): boolean => isBalancerNode(node, lbPool, selectsNodes);
+    const sharesNode = ({ spec }: Pod): boolean => {
+      const node = nodes.lister.get(spec?.nodeName ?? "");
+      return node === undefined || (hasVirtualIp && lbPool === "") || isSelected(node);
+    };
+    return {
+      virtualIp: hasVirtualIp ? virtualIp : undefined,
+      nodeIps: hasNodes ? nodeIpsOf(service, isSelected) : [],
+      lbPool: selectsNodes ? lbPool : undefined,
+      reservedPorts,
+      usedPorts: () =>
+        new Map([
+          ...services.lister
+            .list()
+            .filter((other) => other !== service)
+            .flatMap(nodePortsOf),
+          ...pods.lister.list().filter(sharesNode).flatMap(hostPortsOf),
+        ]),
+    };
+  };
 }
 
 /** As in k3s: the external addresses, or else the internal ones. */

@@ -1,9 +1,13 @@
 // The addresses and ports of a LoadBalancer Service: from the ranges of the pool, or else those of the hosts.
 import {
   canonicalAddress,
+  enableLbLabel,
+  grantedLbPool,
   grantedPorts,
   ipFamily,
   isOnHostAddresses,
+  lbPoolCondition,
+  lbPoolLabel,
   loadBalancerCondition,
   onHostsReason,
   portKey,
@@ -19,11 +23,13 @@ import { addressIn, annotatedIps, choosePoolAddresses, ingressIps, type PoolInpu
 /** The message of a True condition lists the addresses after this. */
 const assignedPrefix = "assigned ";
 
-/** All Services on the hosts' addresses have all of them, so each port belongs to one Service. */
+/** A Service on the hosts' addresses has all of them, or all of its pool's, so each port there belongs to one Service. */
 export interface HostAddresses {
   readonly virtualIp: string | undefined;
   /** To be shown in the status. Each node serves the ports on its own addresses, whatever that says. */
   readonly nodeIps: readonly string[];
+  /** Set while ServiceLB's labels select the nodes: the Service's pool, which is empty if it has none. */
+  readonly lbPool?: string | undefined;
   /** By `portKey`, what the hosts themselves use the port for. */
   readonly reservedPorts: ReadonlyMap<string, string>;
   /** The node ports and hostPorts in the same form. They keep a Service from a port, but do not take one that it has. */
@@ -58,7 +64,8 @@ interface Placement {
 export function planLoadBalancer(service: Service, input: LoadBalancerInput): LoadBalancerPlan {
   const { conditions = [], loadBalancer = {} } = service.status ?? {};
   const previous = conditions.find(({ type }) => type === loadBalancerCondition);
-  const others = conditions.filter((condition) => condition !== previous);
+  const previousPool = conditions.find(({ type }) => type === lbPoolCondition);
+  const others = conditions.filter((condition) => condition !== previous && condition !== previousPool);
   const isForeign = (loadBalancer.ingress ?? []).some(({ ip = "" }) => !isOwnAddress(ip, previous, input.pool));
   const isOurs = service.spec?.type === "LoadBalancer" && service.spec.loadBalancerClass === undefined;
   if (!isOurs || isForeign || (input.pool.length === 0 && input.hosts === undefined)) {
@@ -89,12 +96,23 @@ export function planLoadBalancer(service: Service, input: LoadBalancerInput): Lo
     ipMode: isOnHosts && ip !== input.hosts?.virtualIp ? "Proxy" : "VIP",
     ...(index === 0 && ports.length > 0 && { ports }),
   }));
-  const unchanged = stableJson([previous ?? null, loadBalancer.ingress ?? []]) === stableJson([condition, ingress]);
+  const lbPool = isOnHosts ? (input.hosts?.lbPool ?? "") : "";
+  const poolCondition = {
+    type: lbPoolCondition,
+    status: "True",
+    reason: "Assigned",
+    message: lbPool,
+    lastTransitionTime: previousPool?.lastTransitionTime ?? input.now,
+  };
+  const unchanged =
+    lbPool === grantedLbPool(service) &&
+    stableJson([previous ?? null, loadBalancer.ingress ?? []]) === stableJson([condition, ingress]);
+  const own = lbPool === "" ? [condition] : [condition, poolCondition];
   return {
     ips,
     problem,
     warning: problem === undefined ? warningOf(service, placement, input.hosts) : undefined,
-    status: unchanged ? undefined : { conditions: [...others, condition], loadBalancer: { ingress } },
+    status: unchanged ? undefined : { conditions: [...others, ...own], loadBalancer: { ingress } },
   };
 }
 
@@ -124,17 +142,25 @@ function place(service: Service, input: LoadBalancerInput): Placement {
   return second.problem === undefined ? second : { ips: [], problem: `${first.problem}; ${second.problem}` };
 }
 
-function placeOnHosts(service: Service, hosts: HostAddresses, neighbours: readonly Service[]): Placement {
+function placeOnHosts(service: Service, hosts: HostAddresses, onHosts: readonly Service[]): Placement {
   const { loadBalancerIP = "", ipFamilies = ["IPv4"] } = service.spec ?? {};
-  const ips = [...new Set([hosts.virtualIp ?? "", ...hosts.nodeIps])].filter((ip) =>
-    ipFamilies.includes(ipFamily(ip) ?? ""),
-  );
+  const { lbPool = "" } = hosts;
+  const neighbours = onHosts.filter((other) => lbPool === "" || ["", lbPool].includes(grantedLbPool(other)));
+  // The virtual IP moves between servers, whichever pool they are in.
+  const virtualIp = lbPool === "" ? hosts.virtualIp : undefined;
+  const ips = [...new Set([virtualIp ?? "", ...hosts.nodeIps])].filter((ip) => ipFamilies.includes(ipFamily(ip) ?? ""));
+  if (ips.length === 0 && hosts.lbPool !== undefined) {
+    const labels = `${enableLbLabel}=true${lbPool === "" ? "" : ` and ${lbPoolLabel}=${lbPool}`}`;
+    return { ips, problem: `no node with ${labels} has an ${ipFamilies.join(" or ")} address: label one` };
+  }
   if (ips.length === 0)
     return {
       ips,
       problem: `no host has an ${ipFamilies.join(" or ")} address for load balancers: add a node, set the virtual IP, or change --load-balancer-pool`,
     };
-  const isHere = isOnHostAddresses(service) && !neighbours.some((holder) => isDisplacedBy(service, holder));
+  const keepsPool = ["", lbPool].includes(grantedLbPool(service));
+  const isHere =
+    isOnHostAddresses(service) && keepsPool && !neighbours.some((holder) => isDisplacedBy(service, holder));
   if (loadBalancerIP !== "" && !ips.includes(canonicalAddress(loadBalancerIP) ?? ""))
     return {
       ips: [],

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import t from "tap";
 import {
+  grantedLbPool,
   grantedPorts,
   loadBalancerCondition,
   parseAddressPool,
@@ -73,6 +74,24 @@ t.test("MetalLB's annotation requests an address", async (t) => {
   const { apply } = cluster(two);
   t.same(apply("a/a", [80], {}, { "metallb.io/loadBalancerIPs": "192.0.2.201" }).ips, ["192.0.2.201"]);
   t.match(apply("b/b", [80], {}, { "metallb.io/loadBalancerIPs": "10.0.0.1" }).warning, /loadBalancerIPs/);
+});
+
+t.test("each pool of nodes has its own ports, and an edit takes none from another Service", async (t) => {
+  const selected = { ...hosts, lbPool: "" };
+  const { apply, services } = cluster("", selected);
+  const applyIn = (lbPool: string, key: string) => {
+    selected.lbPool = lbPool;
+    return apply(key, [443]);
+  };
+  t.same(applyIn("internal", "a/old").ips, hosts.nodeIps, "without the virtual IP");
+  t.same(applyIn("public", "a/young").ips, hosts.nodeIps);
+  t.same([...services.values()].map(grantedLbPool), ["internal", "public"]);
+  t.equal(applyIn("public", "a/young").status, undefined);
+  t.match(applyIn("", "b/everywhere").problem, "port 443/TCP is used by a/");
+  t.match(applyIn("public", "a/old").problem, "port 443/TCP is used by a/young");
+  t.same([...services.values()].map(grantedLbPool), ["", "public", ""]);
+  selected.nodeIps = [];
+  t.match(applyIn("empty", "c/lonely").problem, /no node with .*enablelb=true and .*lbpool=empty/);
 });
 
 t.test("the hosts' addresses are allocated by port", async (t) => {

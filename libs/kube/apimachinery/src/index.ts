@@ -131,4 +131,5 @@ export {
   holderLeasePrefix,
   rosterName,
 } from "./node-guard.ts";
+export * from "./net/load-balancer-limits.ts";
 export * from "./net/load-balancers.ts";

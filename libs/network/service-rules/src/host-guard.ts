@@ -18,6 +18,8 @@ export interface ProtectedHosts {
   readonly serviceCidrs: readonly string[];
   /** The addresses on which this node serves the load balancers that use the nodes' own. */
   readonly balancerIps?: readonly string[] | undefined;
+  /** The pool that this node is labelled with, and whether ServiceLB's labels are in effect. */
+  readonly lbPool?: { readonly name: string | undefined; readonly selectsNodes: boolean } | undefined;
   /** Set on a server if load balancers may use it. Each server has their rules, so that it is ready to take it over. */
   readonly virtualIp?: string | undefined;
   /** The ranges of this host's addresses on which Services may open ports. Default: all. */

@@ -4,6 +4,7 @@ import {
   isIpv4,
   isIpv6,
   parseIpRange,
+  sourceRangesOf,
   type EndpointSlice,
   type ObjectReference,
   type Service,
@@ -58,7 +59,8 @@ function reference(type: ObjectReference, namespace = "", name = "", uid = ""): 
   return { ...type, namespace, name, uid };
 }
 
-function serviceFault({ metadata, spec = {}, status }: Service): string | undefined {
+function serviceFault(service: Service): string | undefined {
+  const { metadata, spec = {}, status } = service;
   const { ports = [], clusterIP = "", clusterIPs = [clusterIP], healthCheckNodePort = 0 } = spec;
   const clusterIps = clusterIPs.filter((ip) => ip !== "" && ip !== "None");
   // Headless and ExternalName Services have no rules.
@@ -73,13 +75,14 @@ function serviceFault({ metadata, spec = {}, status }: Service): string | undefi
     invalid("address", [...clusterIps, ...(spec.externalIPs ?? []), ...ingressIps], (ip) => isIpv4(ip) || isIpv6(ip)) ??
     invalid("port", [...ports.map(({ port }) => port), ...nodePorts], isPort) ??
     invalid("protocol", protocols, (protocol) => ["TCP", "UDP", "SCTP"].includes(protocol)) ??
-    invalid("source range", spec.loadBalancerSourceRanges ?? [], (range) => parseIpRange(range.trim()) !== undefined) ??
+    invalid("source range", sourceRangesOf(service), (range) => parseIpRange(range) !== undefined) ??
     invalid("affinity timeout", [timeout], (seconds) => seconds >= 0 && seconds <= affinitySecondsMax)
   );
 }
 
-function excessFrontends({ spec = {}, status }: Service): string | undefined {
-  const lists = [spec.externalIPs, status?.loadBalancer?.ingress, spec.loadBalancerSourceRanges];
+function excessFrontends(service: Service): string | undefined {
+  const { spec = {}, status } = service;
+  const lists = [spec.externalIPs, status?.loadBalancer?.ingress, sourceRangesOf(service)];
   const addresses = lists.reduce((sum, list) => sum + (list?.length ?? 0), 1);
   if (addresses * (spec.ports?.length ?? 0) <= frontendsMax) return undefined;
   return `its ports times its addresses and source ranges exceed ${frontendsMax}`;

@@ -1,5 +1,12 @@
 // The Services of a cluster as the rules see them: one entry per port and address family.
-import { grantedPorts, portKey, type Service } from "@triarch/apimachinery";
+import {
+  assignmentOf,
+  grantedPorts,
+  lacksSourceRange,
+  portKey,
+  sourceRangesOf,
+  type Service,
+} from "@triarch/apimachinery";
 
 export type IpFamily = "IPv4" | "IPv6";
 export type Protocol = "TCP" | "UDP" | "SCTP";
@@ -72,7 +79,9 @@ function portsOf(service: Service, family: IpFamily): readonly ServicePort[] {
   const vips = ingress.flatMap((entry) =>
     entry.ip !== undefined && (entry.ipMode ?? "VIP") === "VIP" ? [entry.ip] : [],
   );
-  const granted = vips.length === 0 ? undefined : grantedPorts(service);
+  // Another implementation filters its own clients, and gets the rules of Kubernetes' kube-proxy.
+  const isClosed = assignmentOf(service) !== undefined && lacksSourceRange(service, family);
+  const granted = vips.length === 0 || isClosed ? undefined : grantedPorts(service);
   return (spec.ports ?? []).map((port) => {
     const portName = port.name ?? "";
     return {
@@ -85,7 +94,7 @@ function portsOf(service: Service, family: IpFamily): readonly ServicePort[] {
       nodePort: port.nodePort ?? 0,
       externalIps: ofFamily(spec.externalIPs ?? []),
       loadBalancerIps: granted?.has(portKey(port)) === true ? ofFamily(vips) : [],
-      sourceRanges: restrictions(ofFamily((spec.loadBalancerSourceRanges ?? []).map((range) => range.trim()))),
+      sourceRanges: restrictions(ofFamily(sourceRangesOf(service))),
       affinitySeconds:
         spec.sessionAffinity === "ClientIP"
           ? (spec.sessionAffinityConfig?.clientIP?.timeoutSeconds ?? affinityDefaultSeconds)

@@ -1,7 +1,13 @@
 // Objects and frontends that get no rules.
 import { hash } from "node:crypto";
 import t from "tap";
-import type { EndpointSlice, Service, ServiceSpec } from "@triarch/apimachinery";
+import {
+  loadBalancerCondition,
+  sourceRangesAnnotation,
+  type EndpointSlice,
+  type Service,
+  type ServiceSpec,
+} from "@triarch/apimachinery";
 import { HostGuard, planServiceRules, type IpFamily, type RulesConfig } from "@triarch/service-rules";
 import { screenObjects } from "../src/screening.ts";
 
@@ -80,6 +86,28 @@ t.test("a bad object is reported and changes no other rules", async (t) => {
     rules,
     problems: ["wide TooManyRules", "large TooManyRules"],
   });
+});
+
+t.test("source ranges in the annotation count as those of the spec, and fail closed", async (t) => {
+  const balancer = (annotation: string, loadBalancerSourceRanges: string[] = []) => {
+    const { metadata, spec } = service({ type: "LoadBalancer", loadBalancerSourceRanges });
+    const conditions = [
+      { type: loadBalancerCondition, status: "True", reason: "", message: "", lastTransitionTime: "" },
+    ];
+    const annotated = { ...metadata, annotations: { [sourceRangesAnnotation]: annotation } };
+    const status = { conditions, loadBalancer: { ingress: [{ ip: announced }] } };
+    return plan([{ metadata: annotated, spec: { ...spec }, status }], [goodSlice]);
+  };
+  const limited = balancer("", ["198.51.100.0/24", "203.0.113.0/24"]);
+  t.match(limited.rules.join(), "-s 203.0.113.0/24");
+  t.same(balancer(" 198.51.100.0/24 , 203.0.113.0/24 "), limited);
+  t.same(balancer("0.0.0.0/0", ["198.51.100.0/24", "203.0.113.0/24"]), limited, "the spec wins");
+  t.same(balancer(" "), balancer("0.0.0.0/0"));
+  t.match(balancer(" ").rules.join(), announced);
+  t.notMatch(balancer("2001:db8::/32").rules.join(), announced, "a family without a range is closed");
+  for (const invalid of ["198.51.100.0/24,", "198.51.100.0/33", "office"]) {
+    t.same(balancer(invalid), { rules: plan([]).rules, problems: ["web InvalidObject"] }, invalid);
+  }
 });
 
 t.test("no frontend takes a control plane port, with or without endpoints", async (t) => {

@@ -79,6 +79,13 @@ function check(sources: readonly SourceObject[], version?: string): string[] {
 
 const cases: Record<string, readonly [readonly SourceObject[], ...RegExp[]]> = {
   "a plain workload": [[web(), service({}), localPath, nvidia, k3sNode], /^Deployment web unchanged$/],
+  "a Service in a pool of ServiceLB": [
+    [
+      service({ type: "LoadBalancer" }, { labels: { "svccontroller.k3s.cattle.io/lbpool": "internal" } }),
+      object("v1 Node n2", {}, { labels: { "svccontroller.k3s.cattle.io/enablelb": "true" } }),
+    ],
+    /^Service s unchanged .*only the nodes with .*enablelb=true and .*lbpool=internal serve it; there is none/,
+  ],
   "a pod folds into the top-level owner": [
     [
       web(),

@@ -1,10 +1,9 @@
 // Parts of Services, Endpoints and Ingresses that carry no traffic or have no effect.
-import type { Endpoints, Ingress, Service } from "@triarch/apimachinery";
+import { assignmentOf, lacksSourceRange, type Endpoints, type Ingress, type Service } from "@triarch/apimachinery";
 import { mirroredPerSubsetMax } from "../endpoint-slice-mirror.ts";
 import { patienceMs, type Notice, type Surroundings } from "./notice.ts";
 
 const topologyAnnotations = ["service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"];
-const rangesAnnotation = "service.beta.kubernetes.io/load-balancer-source-ranges";
 const afterMs = patienceMs.apply;
 
 /** The annotations that take effect in Kubernetes, and not here. */
@@ -15,19 +14,15 @@ export function* ignoredAnnotationNotices({ metadata = {}, spec = {} }: Service)
     const message = `The annotation ${topology} has no effect: set spec.trafficDistribution to PreferSameZone`;
     yield { reason: "TopologyAwareHintsDisabled", message, afterMs };
   }
-  if (annotations[rangesAnnotation] && (spec.loadBalancerSourceRanges ?? []).length === 0) {
-    const message = `The nodes do not enforce the annotation ${rangesAnnotation}: set spec.loadBalancerSourceRanges`;
-    yield { reason: "SourceRangesIgnored", message, afterMs };
-  }
 }
 
 export function* serviceNotices(service: Service, cluster: Surroundings): Generator<Notice> {
   const { metadata: { namespace, name } = {}, spec = {} } = service;
   yield* ignoredAnnotationNotices(service);
-  const limited = (spec.loadBalancerSourceRanges ?? []).map((range) => (range.includes(":") ? "IPv6" : "IPv4"));
-  const open = spec.ipFamilies?.find((family) => !limited.some((other) => other === family));
-  if (limited.length > 0 && open !== undefined) {
-    const message = `spec.loadBalancerSourceRanges has no ${open} range, so any ${open} client may connect: add one`;
+  const family = spec.ipFamilies?.find((family) => lacksSourceRange(service, family));
+  if (family !== undefined) {
+    const clients = assignmentOf(service) === undefined ? "any" : "no";
+    const message = `The source ranges have no ${family} range, so ${clients} ${family} client may connect: add one to spec.loadBalancerSourceRanges`;
     yield { reason: "SourceRangesIgnored", message, afterMs };
   }
   const named = (spec.ports ?? []).filter(({ targetPort }) => typeof targetPort === "string");

@@ -1,5 +1,6 @@
 // Validates the spec and status of a Service.
 import {
+  sourceRangesAnnotation,
   dns1123Label,
   dns1123Subdomain,
   duplicate,
@@ -25,7 +26,6 @@ const types = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const trafficPolicies = ["Cluster", "Local"];
 const distributions = ["PreferClose", "PreferSameZone", "PreferSameNode"];
 const affinitySecondsMax = 86_400;
-const rangesAnnotation = "service.beta.kubernetes.io/load-balancer-source-ranges";
 const modeAnnotation = "service.kubernetes.io/topology-mode";
 const hintsAnnotation = "service.kubernetes.io/topology-aware-hints";
 const onlyForBalancers = "may only be used when `type` is 'LoadBalancer'";
@@ -183,7 +183,7 @@ function checkAffinity(errors: Errors, spec: ServiceSpec): void {
 
 function checkBalancer(errors: Errors, { metadata, spec = {} }: Service, old: Service | undefined): void {
   const balances = spec.type === "LoadBalancer";
-  const annotation = metadata?.annotations?.[rangesAnnotation];
+  const annotation = metadata?.annotations?.[sourceRangesAnnotation];
   const ranges = spec.loadBalancerSourceRanges ?? [];
   if (ranges.length > 0) {
     const path = "spec.LoadBalancerSourceRanges";
@@ -191,9 +191,9 @@ function checkBalancer(errors: Errors, { metadata, spec = {} }: Service, old: Se
     const known = old?.spec?.loadBalancerSourceRanges?.map((range) => range.trim());
     ranges.forEach((range, i) => checkCidr(errors, `${path}[${i}]`, range.trim(), known));
   } else if (annotation !== undefined) {
-    const path = `metadata.annotations[${rangesAnnotation}]`;
+    const path = `metadata.annotations[${sourceRangesAnnotation}]`;
     if (!balances) errors.push(forbidden(path, onlyForBalancers));
-    if (annotation !== old?.metadata?.annotations?.[rangesAnnotation] && annotation.trim() !== "") {
+    if (annotation !== old?.metadata?.annotations?.[sourceRangesAnnotation] && annotation.trim() !== "") {
       for (const range of annotation.split(",")) checkText(errors, path, range.trim(), validCidr);
     }
   }

@@ -1,5 +1,15 @@
 // Services that lose their addresses, ports or pods, and providers of the pod network.
-import { type DaemonSet, type Service, typed } from "@triarch/apimachinery";
+import {
+  type DaemonSet,
+  enableLbLabel,
+  isBalancerNode,
+  lbPoolLabel,
+  type Node,
+  selectsBalancerNodes,
+  type Service,
+  typed,
+  wantedLbPool,
+} from "@triarch/apimachinery";
 import { setting, type Settings } from "@triarch/host-plan";
 import { ignoredAnnotationNotices } from "@triarch/reconcile";
 import { metadataOf, type SourceObject } from "../source-object.ts";
@@ -44,6 +54,7 @@ export function serviceRemarks(
   return [
     ...[...ignoredAnnotationNotices(service)].map(({ message }) => needsChange(message)),
     ...balancerRemarks(service, setting(settings, "load-balancer-pool"), controlPlanePorts),
+    ...nodeLabelRemarks(service, inventory, setting(settings, "load-balancer-pool")),
     ...selectorRemarks(source, inventory),
   ];
 }
@@ -64,6 +75,27 @@ function balancerRemarks({ spec = {}, status }: Service, pool: string, controlPl
     ),
     unchanged("it gets the new nodes' addresses from `load-balancer-pool: nodes`"),
   ];
+}
+
+/** ServiceLB's labels restrict only the nodes' own addresses. */
+function nodeLabelRemarks(service: Service, inventory: Inventory, pool: string): Remark[] {
+  const { spec, status } = service;
+  const isForeign = spec?.loadBalancerClass !== undefined || (status?.loadBalancer?.ingress ?? []).length > 0;
+  if (spec?.type !== "LoadBalancer" || isForeign || ["", "none"].includes(pool)) return [];
+  const nodes = inventory.all("Node").map(({ object }) => typed<Node>(object));
+  if (!selectsBalancerNodes(nodes)) return [];
+  const lbPool = wantedLbPool(service, true);
+  const labels = `${enableLbLabel}=true${lbPool === "" ? "" : ` and ${lbPoolLabel}=${lbPool}`}`;
+  if (pool !== "nodes")
+    return [
+      needsChange(
+        `it is limited to the nodes with ${labels}, and a range or the virtual IP is not; set \`load-balancer-pool: nodes\``,
+      ),
+    ];
+  const remedy = nodes.some((node) => isBalancerNode(node, lbPool, true))
+    ? "label a host with a new name before you delete the old Nodes"
+    : "there is none";
+  return [unchanged(`only the nodes with ${labels} serve it; ${remedy}`)];
 }
 
 /** Monitoring charts create such Services for CoreDNS, kube-proxy and the control plane. */
