@@ -20,6 +20,7 @@ import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";
 import { ClaimManager } from "./devices/claims/claim-manager.ts";
 import type { DeviceManager } from "./devices/device-manager.ts";
+import { ImageAccess } from "./images/image-access.ts";
 import { NodeImages } from "./images/node-images.ts";
 import { CredentialProvider } from "./images/providers/credential-provider.ts";
 import { PulledImages } from "./images/pulled-images.ts";
@@ -93,6 +94,11 @@ export async function assemble(
   await pulledImages.load().catch((error: unknown) => {
     logger.warn({ error }, "pulled-images.json is damaged; the images that it lists will not be collected");
   });
+  const warn = (message: string): void => logger.warn({}, message);
+  const imageAccess = isReal
+    ? new ImageAccess(platform, { runtime, file: join(dataDir, "image-access.json"), warn })
+    : undefined;
+  await imageAccess?.load(pulledImages.references());
   const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultEvictionThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const key = await HolderKey.open(platform, options);
@@ -172,6 +178,7 @@ export async function assemble(
     directories: isReal ? directories : undefined,
     nodeImages,
     pulledImages: isReal ? pulledImages : undefined,
+    imageAccess,
     credentialProviders: (options.credentialProviders ?? []).map(
       (config) => new CredentialProvider(platform, config, { client, clock, source: shared.source }),
     ),

@@ -165,6 +165,7 @@ t.test("a pod does not wait for a plugin that hangs, which is killed with its ch
     ...context,
     runtime: { imageInfo: async () => undefined } as unknown as NodeRuntime,
     pulledImages: undefined,
+    imageAccess: undefined,
     credentialProviders: [new CredentialProvider(platform, config!, context)],
   });
   const [deletion, events] = [new AbortController(), [] as string[]];

@@ -1,16 +1,14 @@
 // Provides one pod's images according to their pull policy, with a back-off for each image.
-import { addAbortListener } from "node:events";
-import { join } from "node:path";
 import type { Pod } from "@triarch/apimachinery";
 import { type Clock, messageOf } from "@triarch/base";
 import { isDigestAlias, type ImageInfo, type NodeRuntime, type RegistryCredentials } from "@triarch/cri";
 import type { Platform } from "@triarch/platform";
-import type { ConfigSource } from "../containers/config-source.ts";
 import { RestartBackoff } from "../model/restart-backoff.ts";
 import type { EventSink } from "../model/outcomes.ts";
+import type { ImageAccess } from "./image-access.ts";
+import { everyPod, objectGrants, type Grant } from "./image-grants.ts";
 import type { NodeImages } from "./node-images.ts";
-import type { CredentialProvider } from "./providers/credential-provider.ts";
-import { credentialsFor } from "./pull-credentials.ts";
+import { PodCredentials, type CredentialSources } from "./pod-credentials.ts";
 import type { PulledImages } from "./pulled-images.ts";
 import { pullWithRuntime, type Pull } from "./runtime-pull.ts";
 
@@ -33,13 +31,13 @@ export interface ImageRequest {
   readonly signal: AbortSignal;
 }
 
-interface PullContext {
+interface PullContext extends CredentialSources {
   readonly runtime: NodeRuntime;
-  readonly source: ConfigSource;
   readonly clock: Clock;
   readonly pulledImages: PulledImages | undefined;
   readonly nodeImages?: NodeImages | undefined;
-  readonly credentialProviders?: readonly CredentialProvider[];
+  /** Undefined with the hollow runtime, which pulls nothing. */
+  readonly imageAccess: ImageAccess | undefined;
 }
 
 export class ImagePuller {
@@ -66,12 +64,15 @@ export class ImagePuller {
     });
     pulledImages?.used(image);
     if (present !== undefined) this.#context.nodeImages?.list.used(present.id);
-    if (present !== undefined && policy !== "Always") {
+    if (present !== undefined && policy !== "Always" && (await this.#mayRun(present.id, request))) {
       event("Normal", "Pulled", `Container image "${image}" already present on machine`);
       return present;
     }
     if (policy === "Never") {
-      const remedy = "run `triarch image import` on this node, or use a name from the Node's status.images";
+      const remedy =
+        present === undefined
+          ? "run `triarch image import` on this node, or use a name from the Node's status.images"
+          : "it was pulled with credentials that this pod lacks; add them to its imagePullSecrets";
       const message = `Container image "${image}" is not present with pull policy of Never (${remedy})`;
       event("Warning", "ErrImageNeverPull", message);
       throw new ImageError("ErrImageNeverPull", message);
@@ -80,28 +81,21 @@ export class ImagePuller {
       event("Normal", "BackOff", `Back-off pulling image "${image}"`);
       throw new ImageError("ImagePullBackOff", `Back-off pulling image "${image}": ${this.#errors.get(image)}`);
     }
-    const id = await this.#pull(request);
+    const id = await this.#pull(request, present?.id);
     await pulledImages?.pulled(image, id, present?.id);
     const pulled = await runtime.imageInfo(image);
     if (pulled === undefined) throw new ImageError("ErrImagePull", `image "${image}" was removed after the pull`);
     return pulled;
   }
 
-  async #pull(request: ImageRequest): Promise<string> {
+  async #pull(request: ImageRequest, previousId: string | undefined): Promise<string> {
     const { image, event, signal } = request;
     event("Normal", "Pulling", `Pulling image "${image}"`);
-    const { nodeImages, runtime } = this.#context;
-    const pull: Pull = {
-      image,
-      signal,
-      credentialsFor: async (name) => [
-        ...(await this.#credentials({ ...request, image: name })),
-        ...(await this.#providedCredentials({ ...request, image: name })),
-      ],
-    };
+    const download = () => this.#download(request);
     try {
       if (isDigestAlias(image)) throw new Error("the name is reserved; use NAME@sha256:DIGEST");
-      const id = await (nodeImages?.pull(pull) ?? pullWithRuntime(runtime, pull));
+      const id =
+        (await this.#context.imageAccess?.record({ image, previousId }, signal, download)) ?? (await download()).id;
       this.#backoff.forget(image);
       this.#errors.delete(image);
       event("Normal", "Pulled", `Successfully pulled image "${image}"`);
@@ -116,46 +110,36 @@ export class ImagePuller {
     }
   }
 
-  /** From the pod's pull secrets, then from the node's `docker login`. */
-  async #credentials({ pod, image, event }: ImageRequest): Promise<readonly RegistryCredentials[]> {
-    const found: RegistryCredentials[] = [];
-    const add = async (origin: string, read: () => Promise<Uint8Array | undefined>): Promise<void> => {
-      try {
-        const file = await read();
-        if (file !== undefined) found.push(...credentialsFor(image, file));
-      } catch (error) {
-        event("Warning", "FailedToRetrieveImagePullSecret", `Unable to use ${origin}: ${messageOf(error)}`);
-      }
-    };
-    for (const { name = "" } of pod.spec?.imagePullSecrets ?? []) {
-      await add(`image pull secret "${name}"`, async () => {
-        const secret = await this.#context.source.secret(pod.metadata?.namespace ?? "", name);
-        const file = secret?.get(".dockerconfigjson") ?? secret?.get(".dockercfg");
-        if (file === undefined) throw new Error("it does not exist, or has no key .dockerconfigjson");
-        return file;
-      });
-    }
-    const nodeFile = join(
-      this.#platform.process.env["DOCKER_CONFIG"] ?? join(this.#platform.os.homedir(), ".docker"),
-      "config.json",
-    );
-    await add(nodeFile, () => this.#platform.files.readFile(nodeFile).catch(() => undefined));
-    return found;
+  /** A pod keeps its grant, so its containers restart also while the API is down. */
+  async #mayRun(id: string, request: ImageRequest): Promise<boolean> {
+    const { imageAccess, nodeImages } = this.#context;
+    if (imageAccess === undefined || nodeImages?.isFromFolder(id) === true) return true;
+    const required = await imageAccess.required(id);
+    const own = objectGrants("pod", request.pod.metadata?.uid);
+    if (required === undefined || own.some((grant) => required.includes(grant))) return true;
+    const held = await new PodCredentials(this.#platform, this.#context, request).heldGrants();
+    // A copy of a Secret matches by its credentials, and a rotated one by its uid. Both are known from then on.
+    const matching = held.find((grants) => grants.some((grant) => required.includes(grant)));
+    if (matching !== undefined) await imageAccess.extend(id, [...matching, ...own]);
+    return matching !== undefined;
   }
 
-  /** From the node's credential providers, in their order. The pull is tried without one that fails. */
-  async #providedCredentials({ pod, image, event, signal }: ImageRequest): Promise<readonly RegistryCredentials[]> {
-    const calls = (this.#context.credentialProviders ?? []).map((provider) =>
-      provider.credentialsFor(image, pod).catch((error: unknown) => {
-        const message = `Unable to use credential provider "${provider.name}": ${messageOf(error)}`;
-        event("Warning", "FailedToRetrieveImagePullSecret", message);
-        return [];
-      }),
-    );
-    // Other pods may share a plugin's run, so a pod that is deleted leaves it running.
-    const aborted = Promise.withResolvers<never>();
-    using _listener = addAbortListener(signal, () => aborted.reject(signal.reason));
-    return (await Promise.race([Promise.all(calls), aborted.promise])).flat();
+  async #download(request: ImageRequest): Promise<{ readonly id: string; readonly grants: readonly Grant[] }> {
+    const { nodeImages, runtime } = this.#context;
+    const podCredentials = new PodCredentials(this.#platform, this.#context, request);
+    const offered = new Map<RegistryCredentials | undefined, readonly Grant[]>();
+    const grants = [...objectGrants("pod", request.pod.metadata?.uid)];
+    const pull: Pull = {
+      image: request.image,
+      signal: request.signal,
+      credentialsFor: async (name) => {
+        const candidates = await podCredentials.candidatesFor(name);
+        for (const candidate of candidates) offered.set(candidate.credentials, candidate.grants);
+        return candidates.map(({ credentials }) => credentials);
+      },
+      succeededWith: (credentials) => void grants.push(...(offered.get(credentials) ?? [everyPod])),
+    };
+    return { id: await (nodeImages?.pull(pull) ?? pullWithRuntime(runtime, pull)), grants };
   }
 }
 

@@ -26,11 +26,20 @@ const dockerHubAliases = ["index.docker.io", "registry-1.docker.io"];
  * @throws Error if the file is malformed. The message does not quote it.
  */
 export function credentialsFor(image: string, file: Uint8Array): readonly RegistryCredentials[] {
+  const repository = repositoryOf(image);
+  return entriesOf(file, (registry) => matches(registry, repository));
+}
+
+/** The entries for all registries. @throws Error as `credentialsFor` does */
+export function everyCredential(file: Uint8Array): readonly RegistryCredentials[] {
+  return entriesOf(file, () => true);
+}
+
+function entriesOf(file: Uint8Array, isWanted: (registry: string) => boolean): readonly RegistryCredentials[] {
   try {
     const config = parseUntrustedJson(decodeText(file)) as { readonly auths?: Record<string, AuthEntry> };
-    const repository = repositoryOf(image);
     return Object.entries(config.auths ?? (config as Record<string, AuthEntry>))
-      .filter(([registry]) => matches(registry, repository))
+      .filter(([registry]) => isWanted(registry))
       .sort(([left], [right]) => right.length - left.length)
       .map(([, entry]) => credentialsOf(entry))
       .filter(({ username, identityToken }) => username !== "" || identityToken !== undefined);

@@ -53,7 +53,7 @@ export class RegistryPuller {
     throw new Error(failures.join("; then "));
   }
 
-  async #pullFrom(source: Source, plan: PullPlan, { credentialsFor, signal }: Pull): Promise<string> {
+  async #pullFrom(source: Source, plan: PullPlan, { credentialsFor, succeededWith, signal }: Pull): Promise<string> {
     const { registries, architecture } = this.#options;
     // Without a dot or a port, the host would be taken for a user of Docker Hub, and get that registry's secrets.
     const isNameable = /[.:]|^localhost$/.test(source.host);
@@ -63,9 +63,11 @@ export class RegistryPuller {
       using session = new RegistrySession(this.#platform, { registries, source, credentials, signal });
       try {
         const image = await resolveImage(session, { version: plan.version, architecture });
-        return await this.#inTurn(`${plan.name}@${image.digest}`, signal, () =>
+        const id = await this.#inTurn(`${plan.name}@${image.digest}`, signal, () =>
           this.#store(session, image, plan, signal),
         );
+        succeededWith?.(credentials);
+        return id;
       } catch (error) {
         cause = error;
         if (!(error instanceof RegistryError) || error.failure.code !== "denied") break;

@@ -12,6 +12,7 @@ import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import type { ClaimManager } from "../devices/claims/claim-manager.ts";
 import type { DeviceManager } from "../devices/device-manager.ts";
+import type { ImageAccess } from "../images/image-access.ts";
 import type { NodeImages } from "../images/node-images.ts";
 import type { CredentialProvider } from "../images/providers/credential-provider.ts";
 import type { PulledImages } from "../images/pulled-images.ts";
@@ -42,6 +43,7 @@ export interface PodContext {
   readonly volumes: VolumeManager | undefined;
   readonly nodeImages?: NodeImages | undefined;
   readonly pulledImages: PulledImages | undefined;
+  readonly imageAccess: ImageAccess | undefined;
   /** Only with the hollow runtime. */
   readonly setUpHollowVolumes?: HollowSetUp | undefined;
   readonly cgroups?: PodCgroups | undefined;

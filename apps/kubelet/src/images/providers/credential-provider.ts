@@ -44,6 +44,11 @@ export class CredentialProvider {
     return this.#config.name;
   }
 
+  /** Whether its credentials belong to the pod's service account, and not to the node. */
+  usesAccountOf(pod: Pod): boolean {
+    return this.#config.tokenAttributes !== undefined && (pod.spec?.serviceAccountName ?? "") !== "";
+  }
+
   /**
    * @returns the credentials to try, in order; none if the provider does not serve this image or this pod
    * @throws Error whose message has no credential. A failure is not cached; the pull backs off.
