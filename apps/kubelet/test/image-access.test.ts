@@ -57,7 +57,7 @@ async function nodeFor(t: Test, credentialProviders: readonly CredentialProvider
       imageAccess,
       credentialProviders,
     };
-    return (namespace: string, { uid = crypto.randomUUID() as string, policy = "IfNotPresent", name = image } = {}) => {
+    return (namespace: string, { uid = `pod-${crypto.randomUUID()}`, policy = "IfNotPresent", name = image } = {}) => {
       const pod: Pod = { metadata: { namespace, uid }, spec: { containers: [], imagePullSecrets: [{ name: "pull" }] } };
       const request = { pod, image: name, policy, event: () => undefined, signal: new AbortController().signal };
       return new ImagePuller(platform, context).ensure(request).then(
