@@ -24,7 +24,7 @@ const layouts = {
     ranges: { pods: "10.42.0.0/16", services: "10.43.0.0/16", dns: "10.43.0.10" },
     administrator: { commonName: "system:admin", organizations: ["system:masters"] },
     store: `cd ${k3sServer} && /opt/bin/kine --listen-address 127.0.0.1:2379 --metrics-bind-address 0`,
-    flags: `--api-audiences=${issuer},k3s --encryption-provider-config=${k3sServer}/cred/encryption-config.json`,
+    flags: `--anonymous-auth=false --api-audiences=${issuer},k3s --encryption-provider-config=${k3sServer}/cred/encryption-config.json`,
   },
   kubeadm: {
     pki: "/etc/kubernetes/pki",

@@ -24,6 +24,7 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "oidc.usernameClaim, oidc.usernamePrefix, oidc.groupsClaim, oidc.groupsPrefix":
     "How claims become a user and groups.",
   "oidc.requiredClaims": "Map of claims that ID tokens must have.",
+  "authentication.anonymous": "`false` rejects every request without credentials.",
   "authentication.configFile": "An `AuthenticationConfiguration`.",
   "authentication.webhookConfigFile, authentication.webhookVersion, authentication.webhookCacheTtl":
     "The token webhook, as the `--authentication-token-webhook-*` flags.",

@@ -84,6 +84,10 @@ function registerRestore(platform: Platform, snapshot: Command): void {
       "--config <file>",
       "take the fixed settings, such as the pod network, from the file that the server will start with",
     ).conflicts(["masters", "workers", "basePort"]),
+    new Option(
+      "--drop-restriction <name>",
+      "do without this restriction of a k3s or kubeadm cluster; repeatable",
+    ).argParser((name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name]),
     new Option("--pki-dir <dir>", "import the CAs and the service account key of kubeadm or k3s"),
     new Option(
       "--new-credentials",

@@ -111,7 +111,7 @@ export async function snapshotRestoreCommand(
 async function configuredOptions(
   platform: Platform,
   { config }: SnapshotRestoreOptions,
-): Promise<Pick<ClusterRestoreOptions, "fixedSettings" | "name" | "advertiseAddress">> {
+): Promise<Pick<ClusterRestoreOptions, "fixedSettings" | "configuredSettings" | "name" | "advertiseAddress">> {
   if (config === undefined) return {};
   const { hostOptions, readConfigFile } = await import("@triarch/host/internal");
   const { settings } = hostOptions("server", { config }, await readConfigFile(config, { platform }), { platform });
@@ -119,6 +119,7 @@ async function configuredOptions(
   const [name, advertiseAddress] = [setting(settings, "name"), setting(settings, "advertise-address")];
   return {
     fixedSettings: Object.fromEntries(fixed.map((key) => [key, setting(settings, key)])),
+    configuredSettings: settings,
     ...(name !== "" && { name }),
     ...(advertiseAddress !== "" && { advertiseAddress }),
   };

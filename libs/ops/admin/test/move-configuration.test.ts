@@ -23,6 +23,7 @@ import { withCluster } from "../src/move/read-configuration.ts";
 t.setTimeout(120_000);
 
 const k3sDefaults = {
+  "anonymous-auth": "false",
   worker: "true",
   "cluster-cidr": "10.42.0.0/16",
   "service-cidr": "10.43.0.0/16",

@@ -46,16 +46,18 @@ async function probe(
   signal: AbortSignal,
 ): Promise<Finding> {
   // The API decides where a firewall closes the supervisor's port, or the supervisor hangs.
-  const isReady = isApiReady(platform, apiUrl, original.caPem, signal).catch(() => false);
+  const readiness = readyzStatus(platform, apiUrl, original.caPem, signal).catch(() => undefined);
   try {
     const options = { rejectUnauthorized: false, timeoutMs: probeTimeoutMs, signal };
     const info = await requestJson<ClusterInfo>(`${supervisorUrl(apiUrl)}/v1/info`, options, { platform });
     if (!isOriginal(original, info)) return "absent";
     if (info.servers.length > 0) return "serving";
     if (info.isServing === false) return "absent";
-    return (await isReady) ? "serving" : "noQuorum";
+    return (await readiness) === 200 ? "serving" : "noQuorum";
   } catch {
-    return (await isReady) ? "serving" : "absent";
+    // Without anonymous access the quorum is unknown, and a server that responds counts as having one.
+    const statusCode = await readiness;
+    return statusCode === 200 || statusCode === 401 ? "serving" : "absent";
   }
 }
 
@@ -68,8 +70,13 @@ function isOriginal({ clusterId, caPem }: OriginalCluster, info: ClusterInfo): b
 }
 
 /** /readyz needs a quorum. @throws Error unless a server with a certificate from these CAs responds */
-async function isApiReady(platform: Platform, apiUrl: string, caPem: string, signal: AbortSignal): Promise<boolean> {
-  if (caPem === "") return false;
+async function readyzStatus(
+  platform: Platform,
+  apiUrl: string,
+  caPem: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  if (caPem === "") return undefined;
   const request = platform.network
     .request(`${apiUrl}/readyz`, {
       agent: false,
@@ -83,7 +90,7 @@ async function isApiReady(platform: Platform, apiUrl: string, caPem: string, sig
     .end();
   try {
     const [response] = (await once(request, "response")) as [IncomingMessage];
-    return response.statusCode === 200;
+    return response.statusCode;
   } finally {
     request.destroy();
   }

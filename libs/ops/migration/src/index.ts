@@ -8,7 +8,17 @@ export { InvalidConfigurationError, k3sFlagsOfFiles, type K3sFlags } from "./con
 export { k3sFlagsReference } from "./configuration/k3s-reference.ts";
 export { k3sOutcomes } from "./configuration/k3s-flags.ts";
 export { kubeadmOutcomes } from "./configuration/kubeadm.ts";
-export { noEquivalent, note, type Outcome, set, type SettingOutcome, settingsOf } from "./configuration/outcomes.ts";
+export { oldBehavioursReference } from "./configuration/old-behaviour.ts";
+export {
+  noEquivalent,
+  note,
+  type Outcome,
+  set,
+  type SettingOutcome,
+  settingsOf,
+  unenforceable,
+} from "./configuration/outcomes.ts";
+export { keptRestrictions, type OperatorChoices } from "./configuration/restrictions.ts";
 export { unscheduledPod } from "./move/adaptations.ts";
 export { type Component, components } from "./move/components.ts";
 export { describeMove } from "./move/describe-move.ts";

@@ -36,3 +36,4 @@ export {
 } from "./rows/stored-objects.ts";
 export { renderSurvey } from "./quorum/survivors.ts";
 export { nextSteps } from "./stores/target.ts";
+export { documentsOf, type Translation, translationOfCluster } from "./restore/old-configuration.ts";

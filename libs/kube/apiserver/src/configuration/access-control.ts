@@ -15,6 +15,8 @@ interface WebhookOptions {
 }
 
 export interface AuthenticationOptions {
+  /** False rejects every request without credentials, whatever `configFile` allows. */
+  readonly anonymous?: boolean | undefined;
   readonly configFile?: string | undefined;
   readonly webhook?: (WebhookOptions & { readonly cacheTtlMs?: number | undefined }) | undefined;
 }
@@ -43,7 +45,7 @@ const accessReviewTimeoutMs = 30_000;
 /** @throws Error that names the file and the field */
 export async function loadAuthentication(
   platform: Platform,
-  { configFile, webhook }: AuthenticationOptions,
+  { anonymous, configFile, webhook }: AuthenticationOptions,
   serviceAccountIssuer: string,
   beforeRead: BeforeRead,
 ): Promise<AuthenticationConfiguration> {
@@ -53,6 +55,7 @@ export async function loadAuthentication(
     beforeRead(configFile);
     configuration = await readAuthenticationFile(platform, configFile, serviceAccountIssuer);
   }
+  if (anonymous === false) configuration = { ...configuration, anonymousPaths: [] };
   if (webhook === undefined) return configuration;
   const { version = "v1beta1", cacheTtlMs = 120_000 } = webhook;
   const access = await readWebhookKubeconfig(platform, webhook.configFile, beforeRead);

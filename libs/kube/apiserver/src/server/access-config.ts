@@ -28,6 +28,7 @@ export async function readAccess(source: ConfigSource, config: MasterConfig): Pr
   const accessWebhook = webhookOf(source, "authorization", authorization);
   const options = {
     authentication: {
+      anonymous: authentication.anonymous,
       configFile: pathOf(authentication.configFile),
       webhook: tokenWebhook && { ...tokenWebhook, cacheTtlMs: authentication.webhookCacheTtl },
     },

@@ -117,7 +117,9 @@ export const masterConfig = z.strictObject({
     z.strictObject({ keyFile: text, verificationKeyFiles: z.optional(filledList), issuer: optionalText }),
   ),
   oidc: z.optional(oidc),
-  authentication: z.optional(z.strictObject({ ...webhook, webhookCacheTtl: cacheTtlMs })),
+  authentication: z.optional(
+    z.strictObject({ ...webhook, webhookCacheTtl: cacheTtlMs, anonymous: z.optional(z.boolean()) }),
+  ),
   authorization: z.optional(
     z.strictObject({ ...webhook, webhookAuthorizedTtl: cacheTtlMs, webhookUnauthorizedTtl: cacheTtlMs }),
   ),

@@ -12,7 +12,7 @@ import {
 import { noEquivalent, note, type Outcome, type SettingOutcome, settingsOf } from "@triarch/migration";
 import { hasFailed } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import type { Translation } from "./read-configuration.ts";
+import type { Translation } from "@triarch/recovery/internal";
 
 interface KeyRemark {
   /** In the old configuration. */

@@ -1,7 +1,7 @@
 // Reads the configuration of k3s or kubeadm from its files, or else from the cluster.
 import { join, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
-import { ConfigFileError, parseYaml, readYamlFile } from "@triarch/config-file/internal";
+import { ConfigFileError, readYamlFile } from "@triarch/config-file/internal";
 import {
   clusterOutcomes,
   InvalidConfigurationError,
@@ -10,7 +10,6 @@ import {
   k3sFlagsOfFiles,
   k3sFlagsOfNodes,
   k3sOutcomes,
-  kubeadmConfigMaps,
   kubeadmOutcomes,
   noEquivalent,
   note,
@@ -19,19 +18,12 @@ import {
 } from "@triarch/migration";
 import { isCode, OperationError, usageError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
+import { documentsOf, type Translation, translationOfCluster } from "@triarch/recovery/internal";
 
 export interface ConfigurationFiles {
   readonly k3sConfig?: string | undefined;
   readonly k3sRegistries?: string | undefined;
   readonly kubeadmConfig?: string | undefined;
-}
-
-export interface Translation {
-  /** Undefined until a source says which it is. */
-  readonly distribution?: "k3s" | "kubeadm";
-  readonly sources: readonly string[];
-  readonly outcomes: readonly Outcome[];
-  readonly k3sFlags?: K3sFlags;
 }
 
 /** @throws OperationError "unreadable" | "usage" */
@@ -89,16 +81,6 @@ function textOf(content: Uint8Array, file: string): string {
   }
 }
 
-/** Each document is parsed behind as many empty lines as precede it, so that an error has the file's line number. */
-function documentsOf(text: string, file: string): unknown[] {
-  let linesBefore = 0;
-  return text.split(/^(?=---(?:\s|$))/m).flatMap((part) => {
-    const document = parseYaml("\n".repeat(linesBefore) + part, file);
-    linesBefore += part.split("\n").length - 1;
-    return document === undefined ? [] : [document];
-  });
-}
-
 /** The file is named and never copied, because it has passwords. */
 async function registriesOutcomes(platform: Platform, file: string): Promise<Outcome[]> {
   const { packRegistries } = await import("@triarch/registries");
@@ -132,28 +114,6 @@ export function withCluster(files: Translation, inventory: Inventory): Translati
     sources: [...(own?.sources ?? []), ...files.sources],
     outcomes: clusterOutcomes(inventory, outcomes),
   };
-}
-
-function translationOfCluster(inventory: Inventory): Translation | undefined {
-  const k3s = k3sFlagsOfNodes(inventory);
-  if (k3s !== undefined) {
-    const source = k3s.node === undefined ? "k3s's defaults" : `the annotation k3s.io/node-args of Node ${k3s.node}`;
-    return { distribution: "k3s", sources: [source], outcomes: k3sOutcomes(k3s.flags) };
-  }
-  const configMaps = kubeadmConfigMaps(inventory);
-  if (configMaps.length === 0) return undefined;
-  const outcomes = (): Outcome[] => {
-    try {
-      return kubeadmOutcomes(
-        "kubeadm's ConfigMaps",
-        configMaps.flatMap(({ file, text }) => documentsOf(text, file)),
-      );
-    } catch (error) {
-      if (!(error instanceof ConfigFileError || error instanceof InvalidConfigurationError)) throw error;
-      return [noEquivalent("kubeadm-config", `${error.message}. Or pass the configuration with --kubeadm-config`)];
-    }
-  };
-  return { distribution: "kubeadm", sources: configMaps.map(({ file }) => file), outcomes: outcomes() };
 }
 
 /** k3s's install script puts flags into the service's command line, where no file shows them. */

@@ -71,6 +71,7 @@ function accessSections(settings: Settings): object {
   const section = (keys: object) => (Object.values(keys).some((value) => value !== undefined) ? keys : undefined);
   return {
     authentication: section({
+      anonymous: typedSettings(settings).anonymousAuth === "false" ? false : undefined,
       configFile: settings["authentication-config"],
       webhookConfigFile: settings["authentication-token-webhook-config-file"],
       webhookVersion: settings["authentication-token-webhook-version"],

@@ -183,6 +183,11 @@ const definitions = {
   "oidc-groups-prefix": cluster("string", "prefix added to group names", { local }),
   "oidc-required-claim": cluster("pairs", "claim that ID tokens must have, KEY=VALUE", { local }),
   "oidc-signing-algs": cluster("strings", "accepted signing algorithm (default: RS256)", { local }),
+  "anonymous-auth": cluster("string", "false rejects every API request without credentials, also health checks", {
+    default: "true",
+    choices: ["true", "false"],
+    local,
+  }),
   "authentication-config": cluster("file", "AuthenticationConfiguration: JWT issuers and anonymous access", {
     local,
     reloaded,

@@ -1,10 +1,13 @@
 // What a cluster's own objects say about its configuration.
-import { type ConfigMap, type Node, type ServiceCIDR, typed } from "@triarch/apimachinery";
+import { type ConfigMap, type Node, type Pod, type ServiceCIDR, typed } from "@triarch/apimachinery";
+import { flagsByName } from "@triarch/host-plan";
 import type { Inventory } from "../check/inventory.ts";
 import { thirdPartyNetworks } from "../check/network-findings.ts";
 import { labelOf, metadataOf, type SourceObject } from "../source-object.ts";
-import { type K3sFlags, k3sFlagsOfArguments } from "./k3s-config.ts";
+import { componentOutcomes } from "./component-flags.ts";
+import { isOff, type K3sFlags, k3sFlagsOfArguments } from "./k3s-config.ts";
 import { thirdPartyOutcomes } from "./k3s-flags.ts";
+import { isRestrictingFlag } from "./old-behaviour.ts";
 import { note, type Outcome, set, settingsOf } from "./outcomes.ts";
 
 const argumentsAnnotation = "k3s.io/node-args";
@@ -17,12 +20,15 @@ export function isK3s(inventory: Inventory): boolean {
   return inventory.all("Addon.k3s.cattle.io").length > 0 || inventory.all("Node").some(runsK3s);
 }
 
-/** Those of the first server, which include its files'. Undefined if the cluster is not k3s. */
+/** Those of the first server that runs the API, which include its files'. Undefined if the cluster is not k3s. */
 export function k3sFlagsOfNodes(
   inventory: Inventory,
 ): { readonly node?: string; readonly flags: K3sFlags } | undefined {
   if (!isK3s(inventory)) return undefined;
-  const servers = inventory.all("Node").filter((node) => argumentsOf(node)[0] === "server");
+  const servers = inventory
+    .all("Node")
+    .filter((node) => argumentsOf(node)[0] === "server")
+    .filter((node) => isOff(k3sFlagsOfArguments(argumentsOf(node)).get("disable-apiserver")));
   const [first] = servers.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   return first === undefined
     ? { flags: new Map() }
@@ -59,6 +65,7 @@ export function clusterOutcomes(inventory: Inventory, translated: readonly Outco
   const lacksPodRange = settings["cluster-cidr"] === undefined;
   return [
     ...translated.filter(({ key }) => !(replacesFlannel && key === "flannel-backend")),
+    ...staticPodRestrictions(inventory),
     ...((replacesFlannel || hasOwnFlannel) && flannelEncrypts(inventory)
       ? [set("Flannel", "pod-routing", "wireguard")]
       : []),
@@ -70,6 +77,19 @@ export function clusterOutcomes(inventory: Inventory, translated: readonly Outco
       ? [note("cluster-cidr", "the pod range is unknown; set it if policies or routes name the old one")]
       : []),
   ];
+}
+
+/** Operators edit the API server's manifest, and kubeadm's ConfigMap does not record that. */
+function staticPodRestrictions(inventory: Inventory): Outcome[] {
+  const pods = inventory
+    .all("Pod")
+    .filter((pod) => pod.namespace === "kube-system" && inventory.componentOf(pod) === "static pods");
+  return pods.flatMap((pod) => {
+    const { command = [], args = [] } =
+      typed<Pod>(pod.object).spec?.containers.find(({ name }) => name === "kube-apiserver") ?? {};
+    const flags = [...command, ...args].filter((flag) => [...flagsByName([flag]).keys()].some(isRestrictingFlag));
+    return componentOutcomes(labelOf(pod), "apiserver", flags);
+  });
 }
 
 /** Its daemon records the backend on every Node. */

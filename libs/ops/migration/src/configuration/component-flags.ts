@@ -1,7 +1,8 @@
 // The flags of Kubernetes' components, which k3s and kubeadm both pass on. The edge has triarch's own programs validate
 // those that become `kubelet-arg`, `scheduler-arg` and `controller-manager-arg`.
 import { flagsByName, isList, type SettingName, settingNames, settingTable } from "@triarch/host-plan";
-import { itemsOf, noEquivalent, note, type Outcome, set, shownKey } from "./outcomes.ts";
+import { isUnenforceable } from "./old-behaviour.ts";
+import { itemsOf, noEquivalent, note, type Outcome, set, shownKey, unenforceable } from "./outcomes.ts";
 
 export type Program = "apiserver" | "controller-manager" | "scheduler" | "kubelet" | "proxy" | "etcd";
 
@@ -43,6 +44,10 @@ const notes: readonly (readonly [RegExp, string])[] = [
   [/^apiserver audit-log-/, "the audit log is in logs/ of the data directory"],
   [/^apiserver authorization-mode=((Node|RBAC|Webhook),?)+$/, "the Node authorizer and RBAC are always on"],
   [
+    /^apiserver (tls-min-version=VersionTLS12|allow-privileged=true|service-account-lookup=true)$/,
+    "triarch always behaves so",
+  ],
+  [
     /^apiserver (service-account-signing-key-file=|service-account-key-file=(\/etc\/kubernetes\/pki\/sa\.|.*\/server\/tls\/))/,
     "`triarch snapshot restore --pki-dir` imports the key",
   ],
@@ -64,9 +69,13 @@ const notes: readonly (readonly [RegExp, string])[] = [
 /** @param flags `NAME=VALUE`, with or without dashes */
 export function componentOutcomes(parentKey: string, program: Program, flags: readonly string[]): Outcome[] {
   return flags.flatMap((flag) => {
-    const [name, value] = [...flagsByName([flag])][0] ?? ["", ""];
+    const [written, value] = [...flagsByName([flag])][0] ?? ["", ""];
+    // In k3s, `NAME+=VALUE` and `NAME-=VALUE` add to its own value of the flag.
+    const name = written.replace(/[+-]$/, "");
     if (name === "") return [];
     const key = `${parentKey}: ${shownKey(name)}`;
+    if (program === "apiserver" && isUnenforceable(name, value))
+      return unenforceable(key, name, "triarch would allow what this flag denies");
     const [, advice] = notes.find(([pattern]) => pattern.test(`${program} ${name}=${value}`)) ?? [];
     if (advice !== undefined) return note(key, advice);
     if (name === "feature-gates") return noEquivalent(key, gatesAdvice);

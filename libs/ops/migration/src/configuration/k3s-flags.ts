@@ -1,7 +1,8 @@
 // Every flag of k3s, and what becomes of it. docs/reference/k3s-flags.md is generated from this table.
-import type { SettingName } from "@triarch/host-plan";
+import { flagsByName, type SettingName } from "@triarch/host-plan";
 import { componentOutcomes, metricsAdvice, type Program, valuesOf } from "./component-flags.ts";
 import { isOff, type K3sFlags } from "./k3s-config.ts";
+import { defaultOutcomes, defaultRanges } from "./old-behaviour.ts";
 import { itemsOf, noEquivalent, note, type Outcome, set, shownKey } from "./outcomes.ts";
 import { dnsAddressOutcomes, issuerOutcomes } from "./ranges.ts";
 
@@ -42,8 +43,6 @@ const noted = (names: string, advice: string): K3sFlag =>
   row(names, advice, (key, values) => (isOff(values) ? [] : [note(key, advice)]));
 const lacking = (names: string, advice: string): K3sFlag =>
   row(names, advice, (key, values) => (isOff(values) ? [] : [noEquivalent(key, advice)]), "none");
-
-const defaults = { "cluster-cidr": "10.42.0.0/16", "service-cidr": "10.43.0.0/16" } as const;
 
 const flannelBackend: Translate = (key, values) => {
   const backend = values.at(-1) ?? "";
@@ -108,7 +107,7 @@ export const k3sFlagTable: readonly K3sFlag[] = [
     flannelBackend,
   ),
   row("cluster-dns", "always the tenth address of `service-cidr`", (key, values, flags) =>
-    dnsAddressOutcomes(key, itemsOf(values), itemsOf(flags.get("service-cidr") ?? [defaults["service-cidr"]])),
+    dnsAddressOutcomes(key, itemsOf(values), itemsOf(flags.get("service-cidr") ?? [defaultRanges.k3s.services])),
   ),
   passed("kube-scheduler-arg", "scheduler", "`scheduler-arg`"),
   passed("kube-controller-manager-arg", "controller-manager", "`controller-manager-arg`"),
@@ -186,10 +185,10 @@ export function k3sOutcomes(flags: K3sFlags): Outcome[] {
     );
   const known = new Set(k3sFlagTable.flatMap(keysOf));
   return [
-    set("cluster-cidr", "cluster-cidr", defaults["cluster-cidr"]),
-    set("service-cidr", "service-cidr", defaults["service-cidr"]),
-    set("servicelb", "load-balancer-pool", "nodes"),
-    ...(isOff(flags.get("disable-agent")) ? [set("disable-agent", "worker", "true")] : []),
+    ...defaultOutcomes("k3s", {
+      apiServerFlags: flagsByName(flags.get("kube-apiserver-arg") ?? []),
+      hasAgent: isOff(flags.get("disable-agent")),
+    }),
     ...issuerOutcomes("cluster-domain", flags.get("cluster-domain")?.at(-1)),
     ...k3sFlagTable.flatMap((flag) =>
       keysOf(flag).flatMap((key) => flag.translate(shownKey(key), flags.get(key) ?? [], flags)),

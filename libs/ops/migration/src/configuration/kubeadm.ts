@@ -13,14 +13,13 @@ import {
 import type { SettingName } from "@triarch/host-plan";
 import { componentOutcomes, gatesAdvice, metricsAdvice, type Program, proxyModeAdvice } from "./component-flags.ts";
 import { InvalidConfigurationError } from "./k3s-config.ts";
+import { defaultOutcomes, defaultRanges } from "./old-behaviour.ts";
 import { itemsOf, noEquivalent, note, type Outcome, set, shownKey } from "./outcomes.ts";
 import { dnsAddressOutcomes, issuerOutcomes } from "./ranges.ts";
 
 type Translate = (key: string, value: JsonValue, document: JsonObject) => readonly Outcome[];
 /** By field path. A field without an entry is searched for fields that have one. */
 type Fields = ReadonlyMap<string, Translate>;
-
-const defaultServiceRange = "10.96.0.0/12";
 
 const textsOf = (value: JsonValue): string[] =>
   (isList(value) ? value : [value]).map((item) => (typeof item === "object" ? "" : String(item)));
@@ -161,7 +160,7 @@ export function kubeadmOutcomes(file: string, documents: readonly unknown[]): Ou
     .map((document) => (isObject(document) ? document : {}));
   const cluster = objects.find((object) => object["kind"] === "ClusterConfiguration") ?? {};
   const networking = objectAt(cluster, "networking");
-  const serviceRange = textAt(networking, "serviceSubnet") || defaultServiceRange;
+  const serviceRange = textAt(networking, "serviceSubnet") || defaultRanges.kubeadm.services;
   const byKind = new Map([
     ["ClusterConfiguration", clusterFields],
     ["InitConfiguration", nodeFields],
@@ -181,9 +180,7 @@ export function kubeadmOutcomes(file: string, documents: readonly unknown[]): Ou
     );
   });
   return [
-    set("networking.serviceSubnet", "service-cidr", defaultServiceRange),
-    // Its control plane nodes run pods too, and their Nodes keep their taints.
-    set("nodeRegistration", "worker", "true"),
+    ...defaultOutcomes("kubeadm", { apiServerFlags: new Map(), hasAgent: true }),
     ...issuerOutcomes("networking.dnsDomain", textAt(networking, "dnsDomain")),
     ...given,
   ];

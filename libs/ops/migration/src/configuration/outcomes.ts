@@ -6,13 +6,20 @@ export type Outcome =
   | { readonly kind: "setting"; readonly key: string; readonly name: SettingName; readonly value: string }
   /** Its purpose is served in another way. */
   | { readonly kind: "note"; readonly key: string; readonly reason: string }
-  | { readonly kind: "noEquivalent"; readonly key: string; readonly reason: string };
+  /** `restriction` names the flag if it denies something, so that the restore must not ignore it. */
+  | { readonly kind: "noEquivalent"; readonly key: string; readonly reason: string; readonly restriction?: string };
 
 export type SettingOutcome = Extract<Outcome, { kind: "setting" }>;
 
 export const set = (key: string, name: SettingName, value: string): Outcome => ({ kind: "setting", key, name, value });
 export const note = (key: string, reason: string): Outcome => ({ kind: "note", key, reason });
 export const noEquivalent = (key: string, reason: string): Outcome => ({ kind: "noEquivalent", key, reason });
+export const unenforceable = (key: string, restriction: string, reason: string): Outcome => ({
+  kind: "noEquivalent",
+  key,
+  reason: `${reason}. The restore stops until it is removed, or you pass \`--drop-restriction ${restriction}\``,
+  restriction,
+});
 
 /** A list has each value once, in order. Any other setting has its last value. The keys are in the reference's order. */
 export function settingsOf(outcomes: readonly Outcome[]): Settings {

@@ -7,15 +7,27 @@ import type { BboltReader } from "@triarch/bbolt";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import { KeyValue } from "@triarch/etcd-proto";
 import { liveRows } from "@triarch/etcd-server/internal";
-import { describeMove, type MoveChange, planMove, type SourceObject, sourceObject } from "@triarch/migration";
+import { type Settings, settingList, settingNames } from "@triarch/host-plan";
+import {
+  describeMove,
+  Inventory,
+  type MoveChange,
+  type OperatorChoices,
+  planMove,
+  type SourceObject,
+  sourceObject,
+} from "@triarch/migration";
 import { printable } from "@triarch/reporting";
 import { resourceOfKey, RowDecoder } from "../rows/stored-objects.ts";
+import { requireOldRestrictions } from "./old-restrictions.ts";
 
 export interface Move {
   readonly changes: readonly MoveChange[];
   /** By key. Undefined omits the row. */
   readonly rows: ReadonlyMap<string, JsonObject | undefined>;
-  /** Lines about the rows that are no objects. */
+  /** They keep the old cluster's restrictions. */
+  readonly settings: Settings;
+  /** Lines about those, and about the rows that are no objects. */
   readonly notes: readonly string[];
 }
 
@@ -26,10 +38,14 @@ const k3sKeysPrefix = "/bootstrap/";
 /** They are most of a cluster's bytes, and the move changes only those of the old distribution. */
 const bulkyKinds: readonly (string | undefined)[] = ["ConfigMap", "Secret", undefined];
 
-/** @returns undefined for a snapshot of triarch. Rows that cannot be decoded are left to the restore's review. */
+/**
+ * @returns undefined for a snapshot of triarch. Rows that cannot be decoded are left to the restore's review.
+ * @throws OperationError "usage" if a restriction of the old cluster would be lost
+ */
 export async function planForeignMove(
   reader: BboltReader,
   encryption: EncryptionConfiguration | undefined,
+  choices: OperatorChoices,
   { signal }: { readonly signal?: AbortSignal | undefined },
 ): Promise<Move | undefined> {
   if (!(await isForeign(reader))) return undefined;
@@ -43,13 +59,22 @@ export async function planForeignMove(
     const object = resource && resource.kind !== "Event" ? decoder.tryDecode(resource, key, value) : undefined;
     const source = typeof object === "object" ? sourceObject(object) : undefined;
     if (source === undefined) continue;
-    if (!bulkyKinds.includes(resource?.kind) || mayChange(source)) keys.set(source, key);
+    const isConfiguration = source.kind === "ConfigMap" && source.namespace === "kube-system";
+    if (!bulkyKinds.includes(resource?.kind) || isConfiguration || mayChange(source)) keys.set(source, key);
   }
-  const notes = rows.size === 0 ? [] : ["Removed k3s's encrypted copy of its private keys."];
-  const changes = planMove([...keys.keys()]);
+  const inventory = new Inventory([...keys.keys()]);
+  const settings = requireOldRestrictions(inventory, choices);
+  const notes = [
+    ...(rows.size === 0 ? [] : ["Removed k3s's encrypted copy of its private keys."]),
+    ...settingNames
+      .filter((name) => name in settings)
+      .map((name) => `Set ${name} to ${settingList(settings, name).join()}, because the old cluster had this setting.`),
+    ...choices.dropped.map((name) => `Dropped the restriction ${name}.`),
+  ];
+  const changes = inventory.sources.flatMap((source) => inventory.changeOf(source) ?? []);
   for (const change of changes)
     rows.set(keys.get(change.source) ?? "", change.action === "adapt" ? change.object : undefined);
-  return { changes, rows, notes };
+  return { changes, rows, settings, notes };
 }
 
 /** In the data directory. The command's output names only the first objects of each change. */

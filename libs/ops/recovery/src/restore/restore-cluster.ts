@@ -51,6 +51,10 @@ export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, Bundle
   readonly advertiseAddress?: string;
   /** Settings that the server cannot change once it has a store. The other options override them. */
   readonly fixedSettings?: Settings;
+  /** All settings of the file that the server will start with. A move takes its restrictions from them. */
+  readonly configuredSettings?: Settings;
+  /** The restrictions of a cluster of another distribution that the operator does without. */
+  readonly dropRestriction?: readonly string[];
   /** False omits the backup policy, so that the servers' settings apply. */
   readonly schedule?: boolean;
   /** The result is another cluster, which neither supersedes nor touches the original. */
@@ -123,7 +127,8 @@ export async function restoreCluster(
           { ...options, quotaBackendBytes },
           { scratchDir: workspace.scratch, signal },
         );
-  const move = await planForeignMove(snapshot.reader, encryption, { signal });
+  const choices = { given: { ...current, ...options.configuredSettings }, dropped: options.dropRestriction ?? [] };
+  const move = await planForeignMove(snapshot.reader, encryption, choices, { signal });
   if (move !== undefined) files.set(moveReportFile, moveReport(move));
   const workers = workersFor(platform, snapshot.source.sizeBytes);
   await using review = new ContentReview(platform, {
@@ -158,7 +163,7 @@ export async function restoreCluster(
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
   const kept = await installStores(platform, workspace, withOriginal(target, original), {
     operation: "restore",
-    settings: fromRows,
+    settings: { ...move?.settings, ...fromRows },
     files,
     remove,
   });
