@@ -88,7 +88,7 @@ function registerRestore(platform: Platform, snapshot: Command): void {
       "--drop-restriction <name>",
       "do without this restriction of a k3s or kubeadm cluster; repeatable",
     ).argParser((name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name]),
-    new Option("--pki-dir <dir>", "import the CAs and the service account key of kubeadm or k3s"),
+    new Option("--pki-dir <dir>", "import the API's CAs and the service account key of kubeadm or k3s"),
     new Option(
       "--new-credentials",
       "replace the CAs and the signing key; old kubeconfigs and tokens stop working",

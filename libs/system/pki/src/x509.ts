@@ -48,7 +48,8 @@ export async function extendCa(ca: KeyPair, validity: Validity): Promise<string>
     ...serialAndDates(validity),
     ...(await importKeys(ca.keyPem)),
     name: subjectName,
-    extensions,
+    // With the id of another issuer's key, OpenSSL would not take it for self-signed.
+    extensions: extensions.filter((extension) => !(extension instanceof x509.AuthorityKeyIdentifierExtension)),
   });
   return certificate.toString("pem");
 }

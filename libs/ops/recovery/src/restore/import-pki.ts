@@ -5,14 +5,12 @@ import { decodeText } from "@triarch/base";
 import { isMatchingPair } from "@triarch/pki/internal";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
+import { ownAnchors, withRoot } from "./own-anchors.ts";
 
-/** Our name for each CA, and the names to look for. */
-const caSources = {
-  ca: ["ca", "server-ca"],
-  "front-proxy-ca": ["front-proxy-ca", "request-header-ca"],
-  "etcd-ca": ["etcd-ca", "etcd/ca", "etcd/server-ca"],
-  "peer-ca": ["peer-ca", "etcd/peer-ca"],
-};
+/** triarch's own, whose names are kept. */
+const innerCas = ["front-proxy-ca", "etcd-ca", "peer-ca"];
+/** Only the old control plane has certificates from these, so new CAs take their place. */
+const retiredCas = ["front-proxy-ca", "request-header-ca", "etcd/ca", "etcd/server-ca", "etcd/peer-ca"];
 
 /** The value of the setting `service-account-key-file`, in the data directory. */
 export const earlierTokenKeysFile = "pki/service-account-key-file-imported";
@@ -39,16 +37,29 @@ async function readCredentials(platform: Platform, folder: string): Promise<Read
       .export({ type: "pkcs8", format: "pem" })
       .toString();
   const files = new Map<string, string>();
-  for (const [name, candidates] of Object.entries(caSources)) {
-    const source = candidates.find((candidate) => has(`${candidate}.crt`));
-    if (source === undefined) continue;
-    const pair = { certificatePem: await read(`${source}.crt`), keyPem: await readKey(`${source}.key`) };
+  const main = ["ca", "server-ca"].find((name) => has(`${name}.crt`));
+  if (main === undefined) throw new Error("there is no ca.crt or server-ca.crt");
+  const caFiles = new Map<string, string>();
+  for (const name of [main, ...innerCas, ...retiredCas].filter((candidate) => has(`${candidate}.crt`)))
+    caFiles.set(name, await read(`${name}.crt`));
+  // k3s signs client certificates with a second CA. It stays trusted; the first certificate is the issuer.
+  if (main === "server-ca") caFiles.set("client-ca", await read("client-ca.crt"));
+  const anchorsOf = (name: string): string[] =>
+    ownAnchors(
+      caFiles.get(name) ?? "",
+      [...caFiles].flatMap(([other, pem]) => (other === name ? [] : pem)),
+    );
+  for (const source of [main, ...(caFiles.has("etcd-ca") ? innerCas.filter((name) => caFiles.has(name)) : [])]) {
+    const pair = { certificatePem: caFiles.get(source) ?? "", keyPem: await readKey(`${source}.key`) };
     if (!isMatchingPair(pair)) throw new Error(`${source}.key does not belong to ${source}.crt`);
-    // k3s signs client certificates with a second CA. It stays trusted; the first certificate is the issuer.
-    const alsoTrusted = source === "server-ca" ? await read("client-ca.crt") : "";
-    files.set(`pki/${name}.crt`, pair.certificatePem + alsoTrusted).set(`pki/${name}.key`, pair.keyPem);
+    // k3s accepts no client of the CAs above its server CA.
+    const anchors =
+      source === "server-ca" ? [...anchorsOf(source).slice(0, 1), ...anchorsOf("client-ca")] : anchorsOf(source);
+    const name = source === main ? "ca" : source;
+    files
+      .set(`pki/${name}.crt`, await withRoot(pair, anchors, platform.clock.nowMs()))
+      .set(`pki/${name}.key`, pair.keyPem);
   }
-  if (!files.has("pki/ca.crt")) throw new Error("there is no ca.crt or server-ca.crt");
   const signingKey = await readKey(["service.current.key", "service.key"].find(has) ?? "sa.key");
   // After a rotation, these files also have the earlier keys, whose tokens are still valid.
   const listed = await Promise.all(["service.key", "sa.pub"].filter(has).map(read));
