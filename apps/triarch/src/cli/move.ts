@@ -10,7 +10,7 @@ export function registerMoveCommands(platform: Platform, program: Command): void
     .command("check [snapshot]")
     .description("say what would run here, and translate the configuration; it changes nothing")
     .option("--kubeconfig <file>", "read this running cluster instead of a snapshot")
-    .option("--k3s-config <file>", "k3s's config.yaml, with the drop-ins beside it")
+    .option("--k3s-config <file>", "k3s's config.yaml, if it has one, with the drop-ins and registries.yaml beside it")
     .option("--k3s-registries <file>", "k3s's registries.yaml")
     .addOption(new Option("--kubeadm-config <file>", "kubeadm's configuration").conflicts("k3sConfig"))
     .addOption(

@@ -15,9 +15,12 @@ export async function moveCheckCommand(
   const check = await checkMove(snapshot, withNotes(platform, options), { platform, signal });
   const { settings } = check.configuration;
   const file = printableYaml({ ...settings, ...(settings.worker === "true" && { worker: true }) });
+  const comments = check.configuration.noEquivalent.map(
+    ({ key, reason }) => `# No equivalent: ${printable(`${key}: ${reason}`)}`,
+  );
   const formats = {
     json: () => printableJson(check),
-    config: () => file,
+    config: () => [...comments, file].join("\n"),
     text: () =>
       describeCheck(check, Object.keys(settings).length === 0 ? [] : file.split("\n"))
         .map(printable)

@@ -17,7 +17,7 @@ import {
 import { systemPlatform as platform } from "@triarch/platform";
 import { acceptedConfiguration } from "../src/move/accepted-configuration.ts";
 import { dnsFindings } from "../src/move/dns-findings.ts";
-import { withCluster } from "../src/move/read-configuration.ts";
+import { readConfigurationFiles, withCluster } from "../src/move/read-configuration.ts";
 
 // The kubelet's program is started to validate its flags.
 t.setTimeout(120_000);
@@ -149,6 +149,30 @@ t.test("a k3s server's annotation stands in for its file", async (t) => {
   const metadata = { name: "n1", annotations: { "k3s.io/node-args": JSON.stringify(args) } };
   const { outcomes } = ofCluster({ apiVersion: "v1", kind: "Node", metadata });
   t.strictSame(settingsOf(outcomes), { ...k3sDefaults, "kubelet-arg": ["max-pods=5"], "pod-routing": "direct" });
+});
+
+t.test("k3s needs no config.yaml, and reads the registries.yaml beside it", async (t) => {
+  const folder = t.testdir({ "registries.yaml": "mirrors: {docker.io: {endpoint: ['https://m.example']}}" });
+  const check = (path: string) => checkMove(undefined, { k3sConfig: join(folder, path) }, { platform });
+  const { settings } = (await check("config.yaml")).configuration;
+  t.strictSame(settings, { ...k3sDefaults, "private-registry": join(folder, "registries.yaml") });
+  for (const path of ["confg.yaml", "typo/config.yaml"])
+    await t.rejects(check(path), { failure: { code: "unreadable" } });
+});
+
+t.test("the service's flags follow those of k3s's file", async (t) => {
+  const folder = t.testdir({ "config.yaml": "cluster-cidr: 10.1.0.0/16\ntls-san: [a.example, new.example]\n" });
+  const files = await readConfigurationFiles({ k3sConfig: join(folder, "config.yaml") }, { platform });
+  const args = `server --cluster-cidr 10.1.0.0/16 --tls-san a.example --cluster-cidr 10.2.0.0/16 --disable servicelb
+    --kube-apiserver-arg admission-control-config-file=/psa.yaml`.split(/\s+/);
+  const metadata = { name: "n1", annotations: { "k3s.io/node-args": JSON.stringify(args) } };
+  t.strictSame(settingsOf(withCluster(files, inventoryOf({ apiVersion: "v1", kind: "Node", metadata })).outcomes), {
+    ...k3sDefaults,
+    "cluster-cidr": "10.2.0.0/16",
+    "tls-san": ["new.example", "a.example"],
+    "load-balancer-pool": "none",
+    "admission-control-config-file": "/psa.yaml",
+  });
 });
 
 t.test("a cluster whose Flannel encrypts gets WireGuard", async (t) => {

@@ -4,7 +4,12 @@ export { type Finding, isObstacle, type ObjectVerdict, type Verdict, verdictsOf 
 export { Inventory } from "./check/inventory.ts";
 export { consequenceOf, type Unseen } from "./check/unseen.ts";
 export { clusterOutcomes, k3sFlagsOfNodes, kubeadmConfigMaps } from "./configuration/cluster-sources.ts";
-export { InvalidConfigurationError, k3sFlagsOfFiles, type K3sFlags } from "./configuration/k3s-config.ts";
+export {
+  effectiveK3sFlags,
+  InvalidConfigurationError,
+  k3sFlagsOfFiles,
+  type K3sFlags,
+} from "./configuration/k3s-config.ts";
 export { k3sFlagsReference } from "./configuration/k3s-reference.ts";
 export { k3sOutcomes } from "./configuration/k3s-flags.ts";
 export { kubeadmOutcomes } from "./configuration/kubeadm.ts";

@@ -6,7 +6,7 @@ import type { Abortable, WithPlatform } from "@triarch/platform";
 import type { ObjectSourceOptions } from "@triarch/recovery/internal";
 import { acceptedConfiguration, type Configuration } from "./accepted-configuration.ts";
 import { readCluster } from "./read-cluster.ts";
-import { type ConfigurationFiles, readConfigurationFiles, withCluster } from "./read-configuration.ts";
+import { type ConfigurationFiles, readConfigurationFiles, withCluster, withoutCluster } from "./read-configuration.ts";
 import { readSnapshot } from "./read-snapshot.ts";
 import type { SourceCluster } from "./source-cluster.ts";
 
@@ -35,7 +35,7 @@ export async function checkMove(
   if (snapshot !== undefined) cluster = await readSnapshot(snapshot, options, context);
   else if (kubeconfig !== undefined) cluster = await readCluster(kubeconfig, context);
   if (cluster === undefined)
-    return { verdicts: [], unseen: [], configuration: await acceptedConfiguration(files, context) };
+    return { verdicts: [], unseen: [], configuration: await acceptedConfiguration(withoutCluster(files), context) };
   const inventory = new Inventory(cluster.objects, cluster.version);
   const configuration = await acceptedConfiguration(withCluster(files, inventory), context);
   const { settings } = configuration;

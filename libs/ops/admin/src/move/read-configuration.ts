@@ -1,12 +1,12 @@
 // Reads the configuration of k3s or kubeadm from its files, or else from the cluster.
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
 import { ConfigFileError, readYamlFile } from "@triarch/config-file/internal";
 import {
   clusterOutcomes,
+  effectiveK3sFlags,
   InvalidConfigurationError,
   type Inventory,
-  type K3sFlags,
   k3sFlagsOfFiles,
   k3sFlagsOfNodes,
   k3sOutcomes,
@@ -20,6 +20,8 @@ import { isCode, OperationError, usageError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { documentsOf, type Translation, translationOfCluster } from "@triarch/recovery/internal";
 
+const k3sRegistriesFile = "/etc/rancher/k3s/registries.yaml";
+
 export interface ConfigurationFiles {
   readonly k3sConfig?: string | undefined;
   readonly k3sRegistries?: string | undefined;
@@ -31,11 +33,12 @@ export async function readConfigurationFiles(
   files: ConfigurationFiles,
   { platform }: WithPlatform,
 ): Promise<Translation> {
-  const { k3sConfig, k3sRegistries, kubeadmConfig } = files;
+  const { k3sConfig, kubeadmConfig } = files;
   try {
     const none: Translation = { sources: [], outcomes: [] };
     const k3s = k3sConfig === undefined ? undefined : await readK3s(platform, k3sConfig);
     const main = k3s ?? (kubeadmConfig === undefined ? none : await readKubeadm(platform, kubeadmConfig));
+    const k3sRegistries = files.k3sRegistries ?? registriesBeside(platform, k3sConfig, main);
     if (k3sRegistries === undefined) return main;
     const outcomes = [...main.outcomes, ...(await registriesOutcomes(platform, k3sRegistries))];
     return { ...main, sources: [...main.sources, k3sRegistries], outcomes };
@@ -43,6 +46,18 @@ export async function readConfigurationFiles(
     if (!(cause instanceof ConfigFileError || cause instanceof InvalidConfigurationError)) throw cause;
     throw new OperationError(cause.failure.code === "unreadable" ? "unreadable" : "usage", cause.message, { cause });
   }
+}
+
+/** k3s reads this file without a flag, unless `private-registry` names another. */
+function registriesBeside(
+  platform: Platform,
+  k3sConfig: string | undefined,
+  { k3sFlags }: Translation,
+): string | undefined {
+  if (k3sConfig === undefined || (k3sFlags?.get("private-registry")?.at(-1) ?? k3sRegistriesFile) !== k3sRegistriesFile)
+    return undefined;
+  const file = join(dirname(k3sConfig), basename(k3sRegistriesFile));
+  return platform.files.existsSync(file) ? file : undefined;
 }
 
 async function readK3s(platform: Platform, main: string): Promise<Translation> {
@@ -55,13 +70,14 @@ async function readK3s(platform: Platform, main: string): Promise<Translation> {
     .filter((name) => /\.ya?ml$/i.test(name))
     .toSorted()
     .map((name) => join(folder, name));
-  // k3s also starts with only drop-ins.
-  const sources = dropIns.length > 0 && !platform.files.existsSync(main) ? dropIns : [main, ...dropIns];
+  // k3s's installation creates no config.yaml. Any other path that is missing is a mistake.
+  const isOptional =
+    dropIns.length > 0 || (basename(main) === "config.yaml" && platform.files.existsSync(dirname(main)));
+  const sources = isOptional && !platform.files.existsSync(main) ? dropIns : [main, ...dropIns];
   const options = { scalarsAsTyped: true, keepNulls: true, allowDuplicateKeys: true, platform };
   const documents = [];
   for (const file of sources) documents.push({ file, document: await readYamlFile(file, options) });
-  const k3sFlags = k3sFlagsOfFiles(documents);
-  return { distribution: "k3s", sources, outcomes: k3sOutcomes(k3sFlags), k3sFlags };
+  return { distribution: "k3s", sources, outcomes: [], k3sFlags: k3sFlagsOfFiles(documents) };
 }
 
 async function readKubeadm(platform: Platform, file: string): Promise<Translation> {
@@ -104,26 +120,32 @@ function unreadable(path: string, cause: unknown): OperationError {
   return new OperationError("unreadable", message, { cause, remedy: "check the path and its permissions" });
 }
 
+/** The translation of files that come without a cluster. */
+export function withoutCluster(files: Translation): Translation {
+  const { k3sFlags, outcomes } = files;
+  return k3sFlags === undefined ? files : { ...files, outcomes: [...k3sOutcomes(k3sFlags), ...outcomes] };
+}
+
 /** Completes what the files gave from the cluster's objects. */
 export function withCluster(files: Translation, inventory: Inventory): Translation {
-  const own = files.distribution === undefined ? translationOfCluster(inventory) : undefined;
-  const outcomes = [...(own?.outcomes ?? []), ...files.outcomes, ...commandLineNotes(files.k3sFlags, inventory)];
+  const own = files.distribution === "kubeadm" ? undefined : recordedWith(files, inventory);
+  const outcomes = [...(own?.outcomes ?? []), ...files.outcomes];
+  const lacksRegistries = own?.distribution === "k3s" && files.sources.length === 0 && files.k3sFlags === undefined;
+  const notes = lacksRegistries
+    ? [note("registries.yaml", "k3s reads it without a flag; if it exists, pass --k3s-config")]
+    : [];
   return {
     ...own,
     ...files,
     sources: [...(own?.sources ?? []), ...files.sources],
-    outcomes: clusterOutcomes(inventory, outcomes),
+    outcomes: clusterOutcomes(inventory, [...outcomes, ...notes]),
   };
 }
 
 /** k3s's install script puts flags into the service's command line, where no file shows them. */
-function commandLineNotes(fromFiles: K3sFlags | undefined, inventory: Inventory): Outcome[] {
-  const { node, flags } = k3sFlagsOfNodes(inventory) ?? {};
-  if (fromFiles === undefined || flags === undefined) return [];
-  const missing = [...flags.keys()].filter(
-    (name) => !fromFiles.has(name) && name !== "config" && /^[\w-]{1,64}$/.test(name),
-  );
-  return missing.map((name) =>
-    note(name, `Node ${node} has this flag, and the file does not; add it, or omit --k3s-config`),
-  );
+function recordedWith({ k3sFlags }: Translation, inventory: Inventory): Translation | undefined {
+  if (k3sFlags === undefined) return translationOfCluster(inventory);
+  const { node, flags = new Map<string, readonly string[]>() } = k3sFlagsOfNodes(inventory) ?? {};
+  const sources = node === undefined ? [] : [`the annotation k3s.io/node-args of Node ${node}`];
+  return { sources, outcomes: k3sOutcomes(effectiveK3sFlags(k3sFlags, flags)) };
 }

@@ -68,6 +68,17 @@ export function k3sFlagsOfArguments(args: readonly string[]): K3sFlags {
   return flags;
 }
 
+/**
+ * The flags in effect. A Node records those of its files, followed by those of its command line, so its values come last.
+ * A value that only the files have was added since k3s started.
+ */
+export function effectiveK3sFlags(files: K3sFlags, node: K3sFlags): K3sFlags {
+  const merged = new Map(files);
+  for (const [name, values] of node)
+    merged.set(name, [...(files.get(name) ?? []).filter((value) => !values.includes(value)), ...values]);
+  return merged;
+}
+
 function longName(name: string): string {
   return aliases.get(name) ?? name;
 }

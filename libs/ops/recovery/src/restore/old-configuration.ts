@@ -17,6 +17,7 @@ export interface Translation {
   readonly distribution?: "k3s" | "kubeadm";
   readonly sources: readonly string[];
   readonly outcomes: readonly Outcome[];
+  /** Of k3s's files. The check translates them together with a Node's, so `outcomes` lacks them. */
   readonly k3sFlags?: K3sFlags;
 }
 
