@@ -25,6 +25,7 @@ export const masterKeys: Readonly<Record<string, string>> = {
     "How claims become a user and groups.",
   "oidc.requiredClaims": "Map of claims that ID tokens must have.",
   "authentication.anonymous": "`false` rejects every request without credentials.",
+  "authentication.componentsSinceMs": "As `--component-certificates-since`, in milliseconds since 1970.",
   "authentication.configFile": "An `AuthenticationConfiguration`.",
   "authentication.webhookConfigFile, authentication.webhookVersion, authentication.webhookCacheTtl":
     "The token webhook, as the `--authentication-token-webhook-*` flags.",

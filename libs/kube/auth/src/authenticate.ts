@@ -16,6 +16,7 @@ export interface CertificateSubject {
   readonly organizationalUnits?: readonly string[];
   /** In lower-case hexadecimal. */
   readonly serialNumber?: string;
+  readonly notBeforeMs?: number;
   /** When the certificate expires. It is only reported in metrics. */
   readonly notAfterMs?: number;
 }

@@ -76,3 +76,4 @@ export {
 } from "./authorize.ts";
 export { clusterControllers } from "./cluster-controllers.ts";
 export { holderIdOf } from "./holder-id.ts";
+export { isComponent } from "./component-certificates.ts";

@@ -157,7 +157,7 @@ t.test("k3s needs no config.yaml, and reads the registries.yaml beside it", asyn
   const { settings } = (await check("config.yaml")).configuration;
   t.strictSame(settings, { ...k3sDefaults, "private-registry": join(folder, "registries.yaml") });
   for (const path of ["confg.yaml", "typo/config.yaml"])
-    await t.rejects(check(path), { failure: { code: "unreadable" } });
+    await t.rejects(check(path), { message: path, failure: { code: "unreadable" } });
 });
 
 t.test("the service's flags follow those of k3s's file", async (t) => {

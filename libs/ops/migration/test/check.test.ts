@@ -196,7 +196,7 @@ const cases: Record<string, readonly [readonly SourceObject[], ...RegExp[]]> = {
     ["rancher/k3s-upgrade", "ubuntu"].map((image) =>
       object(`upgrade.cattle.io/v1 Plan a/${image.split("/")[0]}`, { spec: { upgrade: { image } } }),
     ),
-    /^Plan rancher cannotRun/,
+    /^Plan rancher replaced/,
   ],
   "a LoadBalancer Service": [
     [service({ type: "LoadBalancer", ports: [{ port: 80, nodePort: 30_080 }] })],

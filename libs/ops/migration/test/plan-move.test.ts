@@ -58,12 +58,22 @@ t.test("the old distribution's components go with their dependents, and nothing 
       object("discovery.k8s.io/v1 EndpointSlice default/kubernetes"),
     ],
     "static pods": [object("v1 Pod kube-system/etcd-n1", { annotations: { "kubernetes.io/config.mirror": "x" } })],
+    "upgrade Plans": [
+      object("upgrade.cattle.io/v1 Plan up/server", {}, { spec: { upgrade: { image: "rancher/k3s-upgrade" } } }),
+      object(
+        "batch/v1 Job up/apply",
+        { labels: { "upgrade.cattle.io/plan": "server" } },
+        { spec: { template: { spec: { containers: [{ image: "rancher/k3s-upgrade:v1" }] } } } },
+      ),
+      object("v1 Pod up/apply-a", ownedBy("Job up/apply")),
+    ],
     "join credentials": [
       object("v1 Secret kube-system/bootstrap-token-abcdef", {}, { type: "bootstrap.kubernetes.io/token" }),
       object("v1 Secret kube-system/n1.node-password.k3s"),
     ],
   };
   const kept = [
+    object("upgrade.cattle.io/v1 Plan up/packages", {}, { spec: { upgrade: { image: "ubuntu" } } }),
     object("v1 Service default/kubernetes"),
     object("v1 Endpoints shop/kubernetes"),
     object("v1 ConfigMap kube-system/coredns", ofAddon("coredns")),
@@ -115,6 +125,12 @@ t.test("a Node keeps what workloads select it by", async (t) => {
   const node = adapted(object("v1 Node n1", metadata, { spec, status: { addresses: [{ address: "192.0.2.1" }] } }));
   t.strictSame(node.metadata, { name: "n1", uid: "Node n1", labels: { disk: "ssd" }, annotations: { own: "" } });
   t.strictSame([node.spec, node.status], [{ taints }, {}]);
+});
+
+t.test("a Node loses the id of its cloud's machine", async (t) => {
+  const node = object("v1 Node n1", {}, { spec: { providerID: "example://111" } });
+  t.strictSame(adapted(node).spec, {});
+  t.match(describeMove(planMove([node])).join(), "loses its providerID");
 });
 
 t.test("claims lose the old machines' devices", async (t) => {

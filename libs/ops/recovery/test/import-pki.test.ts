@@ -5,9 +5,9 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import t, { type Test } from "tap";
-import { createCa, crossSign, issueCertificate, type KeyPair, trustEveryCa } from "@triarch/pki/internal";
+import { createCa, crossSign, decodeLedger, issueCertificate, type KeyPair, trustEveryCa } from "@triarch/pki/internal";
 import { systemPlatform as platform } from "@triarch/platform";
-import { importPki } from "../src/restore/import-pki.ts";
+import { importPki, oldComponentsFile } from "../src/restore/import-pki.ts";
 
 const validity = { nowMs: Date.now(), validityDays: 400 };
 
@@ -128,4 +128,21 @@ t.test("each of triarch's own CAs is kept, and its port accepts no other's certi
   for (const port of Object.keys(cas))
     for (const [name, issuer] of Object.entries(cas))
       t.equal(await accepts(files, port, issuer), port === name, `${name} at ${port}`);
+});
+
+t.test("the old server's components are revoked, and its administrator is not", async (t) => {
+  const files = await imported(t, {
+    "server-ca": api,
+    "client-ca": clients,
+    "client-admin": await leafOf(clients, "system:admin"),
+    "client-kube-apiserver": await leafOf(clients, "system:apiserver"),
+    "client-supervisor": await leafOf(clients, "system:k3s-supervisor"),
+  });
+  const revoked = decodeLedger(files.get(oldComponentsFile) ?? "").filter(
+    ({ revokedAtMs }) => revokedAtMs !== undefined,
+  );
+  t.same(
+    revoked.map(({ user }) => user),
+    ["system:apiserver", "system:k3s-supervisor"],
+  );
 });

@@ -17,6 +17,8 @@ interface WebhookOptions {
 export interface AuthenticationOptions {
   /** False rejects every request without credentials, whatever `configFile` allows. */
   readonly anonymous?: boolean | undefined;
+  /** The certificates of nodes and components that begin before this time are rejected. */
+  readonly componentsSinceMs?: number | undefined;
   readonly configFile?: string | undefined;
   readonly webhook?: (WebhookOptions & { readonly cacheTtlMs?: number | undefined }) | undefined;
 }

@@ -29,6 +29,7 @@ export async function readAccess(source: ConfigSource, config: MasterConfig): Pr
   const options = {
     authentication: {
       anonymous: authentication.anonymous,
+      componentsSinceMs: authentication.componentsSinceMs,
       configFile: pathOf(authentication.configFile),
       webhook: tokenWebhook && { ...tokenWebhook, cacheTtlMs: authentication.webhookCacheTtl },
     },

@@ -118,7 +118,12 @@ export const masterConfig = z.strictObject({
   ),
   oidc: z.optional(oidc),
   authentication: z.optional(
-    z.strictObject({ ...webhook, webhookCacheTtl: cacheTtlMs, anonymous: z.optional(z.boolean()) }),
+    z.strictObject({
+      ...webhook,
+      webhookCacheTtl: cacheTtlMs,
+      anonymous: z.optional(z.boolean()),
+      componentsSinceMs: z.optional(z.number()),
+    }),
   ),
   authorization: z.optional(
     z.strictObject({ ...webhook, webhookAuthorizedTtl: cacheTtlMs, webhookUnauthorizedTtl: cacheTtlMs }),

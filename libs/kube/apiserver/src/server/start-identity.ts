@@ -6,6 +6,7 @@ import type { Platform } from "@triarch/platform";
 import { controllerUsers } from "../bootstrap/roles.ts";
 import { loadAuthentication, loadAuthorization } from "../configuration/access-control.ts";
 import { followFiles } from "../configuration/follow-files.ts";
+import { rejectingFormerComponents } from "../identity/former-components.ts";
 import { createIdentity, defaultIssuer, type Identity } from "../identity/identity.ts";
 import type { ServeApiOptions } from "./serve-options.ts";
 
@@ -61,5 +62,6 @@ export async function startIdentity(
     logger,
     signal,
   });
-  return identity;
+  const authenticator = rejectingFormerComponents(identity.authenticator, authentication.componentsSinceMs);
+  return { ...identity, authenticator };
 }

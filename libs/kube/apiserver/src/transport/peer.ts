@@ -29,6 +29,7 @@ function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
   // Without a certificate this is null or an empty object, whatever its type says.
   const shown = socket.getPeerCertificate() as {
     readonly subject?: Partial<Record<string, string | string[]>>;
+    readonly valid_from: string;
     readonly valid_to: string;
     readonly serialNumber: string;
   } | null;
@@ -40,6 +41,7 @@ function subjectOf(socket: Partial<TLSSocket>): PeerCertificate {
     organizations: listOf(subject["O"]),
     organizationalUnits: listOf(subject["OU"]),
     serialNumber: shown.serialNumber.toLowerCase(),
+    notBeforeMs: Date.parse(shown.valid_from),
     notAfterMs: Date.parse(shown.valid_to),
   };
 }

@@ -72,6 +72,7 @@ function accessSections(settings: Settings): object {
   return {
     authentication: section({
       anonymous: typedSettings(settings).anonymousAuth === "false" ? false : undefined,
+      componentsSinceMs: Date.parse(setting(settings, "component-certificates-since")) || undefined,
       configFile: settings["authentication-config"],
       webhookConfigFile: settings["authentication-token-webhook-config-file"],
       webhookVersion: settings["authentication-token-webhook-version"],

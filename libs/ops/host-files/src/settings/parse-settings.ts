@@ -66,6 +66,10 @@ const formats: { readonly [Type in SettingType]?: readonly [expected: string, is
     (value) => parseLoadBalancerPool(value) !== undefined,
   ],
   duration: ["a duration such as 90s, 12h or 30d", (value) => value === "0" || (parseDurationMs(value) ?? -1) >= 0],
+  time: [
+    "a time in UTC such as 2027-01-31T12:00:00Z",
+    (value) => /^[\d-]{10}T[\d:.]+Z$/.test(value) && Date.parse(value) > 0,
+  ],
   boolean: ["true or false", (value) => value === "true" || value === "false"],
   pairs: ["KEY=VALUE", (value) => /^[^=\s]+=/.test(value)],
   levels: ["a log level such as info or info,raft=debug", isLogLevel],

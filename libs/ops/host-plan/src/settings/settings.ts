@@ -10,6 +10,7 @@ export type SettingType =
   | "addresses"
   | "pool"
   | "duration"
+  | "time"
   | "file"
   | "directory"
   | "string"
@@ -169,6 +170,7 @@ const definitions = {
     default: "5m",
   }),
   "certificate-lifetime": cluster("duration", "lifetime of component certificates", { default: "365d", local }),
+  "component-certificates-since": cluster("time", "reject older certificates of nodes and components; a move sets it"),
   "private-registry": cluster("file", "registries.yaml, as in k3s: mirrors, CAs and credentials for images", { local }),
   "encryption-provider-config": cluster("file", "EncryptionConfiguration for data at rest", { local }),
   "audit-policy-file": cluster("file", "audit policy; events go to logs/NAME-audit.log", { local }),

@@ -45,6 +45,7 @@ const parsers = {
   directory: asString,
   string: asString,
   levels: asString,
+  time: asString,
   port: asNumber,
   count: asNumber,
   names: asList,

@@ -31,12 +31,23 @@ const releaseNode: Adaptation = (source, next) => {
   const [annotations, labels] = [childOf(metadata, "annotations"), childOf(metadata, "labels")];
   for (const key of Object.keys(annotations)) if (machineAnnotation.test(key)) delete annotations[key];
   for (const key of instanceTypeLabels) if (labels[key] === "k3s") delete labels[key];
-  if (textAt(spec, "providerID").startsWith("k3s://")) delete spec["providerID"];
   delete spec["podCIDR"];
   delete spec["podCIDRs"];
   next["status"] = {};
   return "waits for a host of its name, and keeps only its labels and taints";
 };
+
+/** The field cannot change later, and a cloud's controllers delete a Node whose machine is gone. */
+const releaseMachine: Adaptation = (source, next) => {
+  if (!isCore(source, "Node")) return undefined;
+  delete childOf(next, "spec")["providerID"];
+  return hasCloudMachine(source) ? "loses its providerID, and takes that of its host's `provider-id`" : undefined;
+};
+
+/** k3s's own ids only repeat the node's name. */
+export function hasCloudMachine({ object }: SourceObject): boolean {
+  return !/^(k3s:\/\/|$)/.test(textAt(objectAt(object, "spec"), "providerID"));
+}
 
 /** Its containers stay behind. It keeps its uid, so the tokens that are bound to it stay valid. */
 const restartPod = (source: SourceObject, next: MutableObject): string | undefined => {
@@ -122,6 +133,7 @@ function isOrphaned(finalizer: string, source: SourceObject): boolean {
 
 export const adaptations: readonly Adaptation[] = [
   releaseNode,
+  releaseMachine,
   restartPod,
   releaseDevices,
   protectVolume,

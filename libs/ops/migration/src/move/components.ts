@@ -1,5 +1,5 @@
 // Recognizes the objects that k3s or kubeadm installs, and whose work triarch does itself or does not need.
-import { textAt } from "@triarch/apimachinery";
+import { objectAt, textAt } from "@triarch/apimachinery";
 import { isCore, labelOf, metadataOf, type SourceObject } from "../source-object.ts";
 
 /** What takes the place of each component. */
@@ -11,6 +11,7 @@ export const components = {
   "metrics-server": "`metrics.k8s.io` is built in",
   "local-path-provisioner": "its StorageClass is served by the built-in provisioner",
   "helm-controller": "the releases keep running, and `helm upgrade` changes them",
+  "upgrade Plans": "`triarch upgrade` upgrades the hosts",
   "static pods": "the control plane is built in, and any other static pod returns with its manifest",
   "join credentials": "hosts join with `triarch token create`",
   "control plane": "triarch's servers have their own",
@@ -127,9 +128,24 @@ function fromMarks(source: SourceObject): Component | undefined {
   if (group === "apps" && kind === "DaemonSet" && serviceLbLabels.name in labels) return "ServiceLB";
   if (isCore(source, "Pod") && "kubernetes.io/config.mirror" in annotations) return "static pods";
   if (group === "storage.k8s.io" && kind === "CSINode") return "control plane";
+  if (upgradesDistribution(source)) return "upgrade Plans";
   if (namespace !== "kube-system") return undefined;
   if (kind === "Lease" && "apiserver.kubernetes.io/identity" in labels) return "control plane";
   const isCredential =
     textAt(object, "type") === "bootstrap.kubernetes.io/token" || name.endsWith(".node-password.k3s");
   return isCore(source, "Secret") && isCredential ? "join credentials" : undefined;
+}
+
+/** A Plan of the system-upgrade-controller, or its Job or pod. It would cordon a new host, and run as root on it. */
+function upgradesDistribution(source: SourceObject): boolean {
+  const { group, kind, object } = source;
+  const isPlan = group === "upgrade.cattle.io" && kind === "Plan";
+  const isRun =
+    (isCore(source, "Pod") || (group === "batch" && kind === "Job")) &&
+    "upgrade.cattle.io/plan" in (metadataOf(source).labels ?? {});
+  if (!isPlan && !isRun) return false;
+  const spec = objectAt(object, "spec") ?? {};
+  const pod = objectAt(objectAt(spec, "template") ?? {}, "spec") ?? spec;
+  const steps = isPlan ? [spec["prepare"], spec["upgrade"]] : [pod["initContainers"], pod["containers"]];
+  return /k3s-upgrade|kubeadm/.test(JSON.stringify(steps));
 }

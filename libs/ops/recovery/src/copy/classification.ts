@@ -84,6 +84,7 @@ export const settingsInCopy: Readonly<Record<SettingName, CopyDecision>> = {
   "oidc-groups-prefix": "copied",
   "oidc-required-claim": "copied",
   "oidc-signing-algs": "copied",
+  "component-certificates-since": "omitted",
   "anonymous-auth": "copied",
   "authentication-config": "copied",
   "authentication-token-webhook-config-file": "copied",

@@ -2,9 +2,10 @@
 import { createPrivateKey, createPublicKey } from "node:crypto";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
-import { isMatchingPair } from "@triarch/pki/internal";
+import { encodeLedger, isMatchingPair } from "@triarch/pki/internal";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
+import { revokedComponents } from "./old-certificates.ts";
 import { ownAnchors, withRoot } from "./own-anchors.ts";
 
 /** triarch's own, whose names are kept. */
@@ -14,6 +15,8 @@ const retiredCas = ["front-proxy-ca", "request-header-ca", "etcd/ca", "etcd/serv
 
 /** The value of the setting `service-account-key-file`, in the data directory. */
 export const earlierTokenKeysFile = "pki/service-account-key-file-imported";
+/** The revocations of the old components, which the first start adds to the ledger. */
+export const oldComponentsFile = "pki/ledger.d/moved.json";
 const keyBlock = /-----BEGIN [A-Z ]*KEY-----[^-]+-----END [A-Z ]*KEY-----/g;
 
 /** @returns the content of each file, by its path in the data directory. @throws OperationError */
@@ -60,6 +63,11 @@ async function readCredentials(platform: Platform, folder: string): Promise<Read
       .set(`pki/${name}.crt`, await withRoot(pair, anchors, platform.clock.nowMs()))
       .set(`pki/${name}.key`, pair.keyPem);
   }
+  // The other servers of a triarch cluster keep their certificates.
+  const revoked = caFiles.has("etcd-ca")
+    ? []
+    : await revokedComponents(platform, folder, files.get("pki/ca.crt") ?? "");
+  if (revoked.length > 0) files.set(oldComponentsFile, encodeLedger(revoked));
   const signingKey = await readKey(["service.current.key", "service.key"].find(has) ?? "sa.key");
   // After a rotation, these files also have the earlier keys, whose tokens are still valid.
   const listed = await Promise.all(["service.key", "sa.pub"].filter(has).map(read));

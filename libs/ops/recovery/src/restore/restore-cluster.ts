@@ -27,6 +27,7 @@ import { earlierTokenKeysFile } from "./import-pki.ts";
 import { installStores, stageStores } from "../stores/install.ts";
 import { joiningTarget, requireSharedKeys, serverToJoin, type FirstServerOptions } from "./joining-server.ts";
 import { memberWithQuorum } from "../stores/live-members.ts";
+import { withoutOldComponents } from "./old-certificates.ts";
 import { nodeNameWarning, type NewNodes } from "./old-node-names.ts";
 import { originalCluster, requireOriginalStopped, SnapshotServers } from "./original-cluster.ts";
 import { presentEditors } from "../present/editors.ts";
@@ -161,9 +162,12 @@ export async function restoreCluster(
     );
   signal?.throwIfAborted();
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
+  // A directory that is not empty keeps its own components' certificates, which may be older.
+  const hasOldCa = move !== undefined && files.has("pki/ca.crt") && directory.kind === "empty";
+  const cutoff = hasOldCa ? withoutOldComponents(platform.clock.nowMs()) : {};
   const kept = await installStores(platform, workspace, withOriginal(target, original), {
     operation: "restore",
-    settings: { ...move?.settings, ...fromRows },
+    settings: { ...move?.settings, ...cutoff, ...fromRows },
     files,
     remove,
   });

@@ -21,7 +21,7 @@ import {
 import { encodeLedger, readLedger } from "@triarch/pki/internal";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, readManifest } from "../source/bundle.ts";
-import { earlierTokenKeysFile, importPki } from "./import-pki.ts";
+import { earlierTokenKeysFile, importPki, oldComponentsFile } from "./import-pki.ts";
 
 export interface KeyOptions {
   readonly encryptionProviderConfig?: string;
@@ -106,7 +106,7 @@ export async function restoredKeys(
   }
   // The first start overwrites those that the keyring has replaced.
   const roots = pkiDir === undefined ? undefined : await importPki(platform, pkiDir);
-  for (const path of [...rootCredentials, earlierTokenKeysFile]) {
+  for (const path of [...rootCredentials, earlierTokenKeysFile, oldComponentsFile]) {
     const content = roots?.get(path) ?? attachments.get(path);
     if (content !== undefined) files.set(path, content);
   }
