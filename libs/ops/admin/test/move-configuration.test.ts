@@ -161,13 +161,14 @@ t.test("k3s needs no config.yaml, and reads the registries.yaml beside it", asyn
 });
 
 t.test("the service's flags follow those of k3s's file", async (t) => {
-  const folder = t.testdir({ "config.yaml": "cluster-cidr: 10.1.0.0/16\ntls-san: [a.example, new.example]\n" });
+  const folder = t.testdir({ "config.yaml": "https-listen-port: 7443\ntls-san: [a.example, new.example]\n" });
   const files = await readConfigurationFiles({ k3sConfig: join(folder, "config.yaml") }, { platform });
-  const args = `server --cluster-cidr 10.1.0.0/16 --tls-san a.example --cluster-cidr 10.2.0.0/16 --disable servicelb
+  const args = `server --https-listen-port 7443 --tls-san a.example --https-listen-port 8443 --cluster-cidr 10.2.0.0/16 --disable servicelb
     --kube-apiserver-arg admission-control-config-file=/psa.yaml`.split(/\s+/);
   const metadata = { name: "n1", annotations: { "k3s.io/node-args": JSON.stringify(args) } };
   t.strictSame(settingsOf(withCluster(files, inventoryOf({ apiVersion: "v1", kind: "Node", metadata })).outcomes), {
     ...k3sDefaults,
+    port: "8443",
     "cluster-cidr": "10.2.0.0/16",
     "tls-san": ["new.example", "a.example"],
     "load-balancer-pool": "none",
