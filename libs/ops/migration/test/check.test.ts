@@ -220,6 +220,17 @@ for (const [name, [sources, ...expected]] of Object.entries(cases)) {
   });
 }
 
+t.test("a CronJob that ran in another zone than UTC needs one", async (t) => {
+  const jobTemplate = { spec: { template: { spec: podSpec({ restartPolicy: "Never" }) } } };
+  const status = { lastScheduleTime: "2027-01-04T02:00:00Z" };
+  const verdict = (spec: object) =>
+    check([object("batch/v1 CronJob a/c", { spec: { jobTemplate, ...spec }, status })]).join();
+  t.match(verdict({ schedule: "0 3 * * *" }), /^CronJob c needsChange \| it last ran at 02:00 UTC/);
+  t.match(verdict({ schedule: "0 2 * * *" }), /^CronJob c unchanged \| its schedule is in UTC/);
+  t.equal(verdict({ schedule: "0 3 * * *", timeZone: "Europe/Berlin" }), "CronJob c unchanged");
+  t.equal(verdict({ schedule: "*/5 * * * *" }), "CronJob c unchanged");
+});
+
 t.test("only a newer release of Kubernetes is reported", async (t) => {
   t.same(check([], "v1.31.4+k3s1"), []);
   t.match(check([], "v1.99.0"), [/^Cluster kubernetes needsChange \| it runs Kubernetes 1.99/]);

@@ -9,6 +9,7 @@ import { type Finding, needsChange, type Remark } from "./findings.ts";
 import { type Inventory, typeOf } from "./inventory.ts";
 import { networkRemarks, serviceRemarks } from "./network-findings.ts";
 import { placementOf, podRemarks, type PodSurroundings } from "./pod-findings.ts";
+import { scheduleRemarks } from "./schedule-findings.ts";
 import { podVolumeRemarks, storageRemarks } from "./volume-findings.ts";
 import { isWorkload, podOf } from "./workloads.ts";
 
@@ -38,6 +39,7 @@ function keptRemarks(source: SourceObject, object: JsonObject, surroundings: Pod
     ...(isWorkload(source) ? [{ verdict: "unchanged" } as const] : []),
     ...apiRemarks(source, object),
     ...addOnRemarks(source),
+    ...(typeOf(source) === "CronJob.batch" ? scheduleRemarks(source) : []),
     ...storageRemarks(source, inventory),
     ...networkRemarks(source, settings),
     ...(typeOf(source) === "Service" ? serviceRemarks(source, inventory, { settings, controlPlanePorts }) : []),
