@@ -166,3 +166,12 @@ t.test("the token webhook", async (t) => {
   t.equal(await userOf(server, "good-new"), 401);
   t.equal((await server.call("GET", accounts)).statusCode, 200);
 });
+
+t.test("without anonymous access, only requests with credentials are served", async (t) => {
+  const server = await startTestServer({ authentication: { anonymous: false } });
+  t.teardown(() => server.close());
+  for (const path of ["/version", "/readyz", "/api/v1/secrets"]) {
+    t.equal((await server.anonymous()("GET", path)).statusCode, 401, path);
+    t.equal((await server.call("GET", path)).statusCode, 200, path);
+  }
+});
