@@ -29,7 +29,7 @@ export const defaultRanges = {
   kubeadm: { services: "10.96.0.0/12" },
 } as const;
 
-export const oldBehaviours: readonly OldBehaviour[] = [
+const oldBehaviours: readonly OldBehaviour[] = [
   {
     subject: "Requests without credentials",
     texts: ["rejected, unless it has an `authentication-config`", "left to RBAC", "the same, by `anonymous-auth`"],
