@@ -203,7 +203,7 @@ const cases: Record<string, readonly [readonly SourceObject[], ...RegExp[]]> = {
     ["rancher/k3s-upgrade", "ubuntu"].map((image) =>
       object(`upgrade.cattle.io/v1 Plan a/${image.split("/")[0]}`, { spec: { upgrade: { image } } }),
     ),
-    /^Plan rancher cannotRun/,
+    /^Plan rancher replaced/,
   ],
   "a LoadBalancer Service": [
     [service({ type: "LoadBalancer", ports: [{ port: 80, nodePort: 30_080 }] })],
@@ -226,6 +226,17 @@ for (const [name, [sources, ...expected]] of Object.entries(cases)) {
     t.match(verdicts, expected);
   });
 }
+
+t.test("a CronJob that ran in another zone than UTC needs one", async (t) => {
+  const jobTemplate = { spec: { template: { spec: podSpec({ restartPolicy: "Never" }) } } };
+  const status = { lastScheduleTime: "2027-01-04T02:00:00Z" };
+  const verdict = (spec: object) =>
+    check([object("batch/v1 CronJob a/c", { spec: { jobTemplate, ...spec }, status })]).join();
+  t.match(verdict({ schedule: "0 3 * * *" }), /^CronJob c needsChange \| it last ran at 02:00 UTC/);
+  t.match(verdict({ schedule: "0 2 * * *" }), /^CronJob c unchanged \| its schedule is in UTC/);
+  t.equal(verdict({ schedule: "0 3 * * *", timeZone: "Europe/Berlin" }), "CronJob c unchanged");
+  t.equal(verdict({ schedule: "*/5 * * * *" }), "CronJob c unchanged");
+});
 
 t.test("only a newer release of Kubernetes is reported", async (t) => {
   t.same(check([], "v1.31.4+k3s1"), []);

@@ -71,6 +71,8 @@ function accessSections(settings: Settings): object {
   const section = (keys: object) => (Object.values(keys).some((value) => value !== undefined) ? keys : undefined);
   return {
     authentication: section({
+      anonymous: typedSettings(settings).anonymousAuth === "false" ? false : undefined,
+      componentsSinceMs: Date.parse(setting(settings, "component-certificates-since")) || undefined,
       configFile: settings["authentication-config"],
       webhookConfigFile: settings["authentication-token-webhook-config-file"],
       webhookVersion: settings["authentication-token-webhook-version"],

@@ -10,6 +10,7 @@ export type SettingType =
   | "addresses"
   | "pool"
   | "duration"
+  | "time"
   | "file"
   | "directory"
   | "string"
@@ -169,6 +170,7 @@ const definitions = {
     default: "5m",
   }),
   "certificate-lifetime": cluster("duration", "lifetime of component certificates", { default: "365d", local }),
+  "component-certificates-since": cluster("time", "reject older certificates of nodes and components; a move sets it"),
   "private-registry": cluster("file", "registries.yaml, as in k3s: mirrors, CAs and credentials for images", { local }),
   "encryption-provider-config": cluster("file", "EncryptionConfiguration for data at rest", { local }),
   "audit-policy-file": cluster("file", "audit policy; events go to logs/NAME-audit.log", { local }),
@@ -183,6 +185,11 @@ const definitions = {
   "oidc-groups-prefix": cluster("string", "prefix added to group names", { local }),
   "oidc-required-claim": cluster("pairs", "claim that ID tokens must have, KEY=VALUE", { local }),
   "oidc-signing-algs": cluster("strings", "accepted signing algorithm (default: RS256)", { local }),
+  "anonymous-auth": cluster("string", "false rejects every API request without credentials, also health checks", {
+    default: "true",
+    choices: ["true", "false"],
+    local,
+  }),
   "authentication-config": cluster("file", "AuthenticationConfiguration: JWT issuers and anonymous access", {
     local,
     reloaded,

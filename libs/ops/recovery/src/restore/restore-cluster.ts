@@ -27,6 +27,7 @@ import { earlierTokenKeysFile } from "./import-pki.ts";
 import { installStores, stageStores } from "../stores/install.ts";
 import { joiningTarget, requireSharedKeys, serverToJoin, type FirstServerOptions } from "./joining-server.ts";
 import { memberWithQuorum } from "../stores/live-members.ts";
+import { withoutOldComponents } from "./old-certificates.ts";
 import { nodeNameWarning, type NewNodes } from "./old-node-names.ts";
 import { originalCluster, requireOriginalStopped, SnapshotServers } from "./original-cluster.ts";
 import { presentEditors } from "../present/editors.ts";
@@ -51,6 +52,10 @@ export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, Bundle
   readonly advertiseAddress?: string;
   /** Settings that the server cannot change once it has a store. The other options override them. */
   readonly fixedSettings?: Settings;
+  /** All settings of the file that the server will start with. A move takes its restrictions from them. */
+  readonly configuredSettings?: Settings;
+  /** The restrictions of a cluster of another distribution that the operator does without. */
+  readonly dropRestriction?: readonly string[];
   /** False omits the backup policy, so that the servers' settings apply. */
   readonly schedule?: boolean;
   /** The result is another cluster, which neither supersedes nor touches the original. */
@@ -123,7 +128,8 @@ export async function restoreCluster(
           { ...options, quotaBackendBytes },
           { scratchDir: workspace.scratch, signal },
         );
-  const move = await planForeignMove(snapshot.reader, encryption, { signal });
+  const choices = { given: { ...current, ...options.configuredSettings }, dropped: options.dropRestriction ?? [] };
+  const move = await planForeignMove(snapshot.reader, encryption, choices, { signal });
   if (move !== undefined) files.set(moveReportFile, moveReport(move));
   const workers = workersFor(platform, snapshot.source.sizeBytes);
   await using review = new ContentReview(platform, {
@@ -156,9 +162,12 @@ export async function restoreCluster(
     );
   signal?.throwIfAborted();
   const fromRows = review.serviceCidr === undefined ? {} : { "service-cidr": review.serviceCidr };
+  // A directory that is not empty keeps its own components' certificates, which may be older.
+  const hasOldCa = move !== undefined && files.has("pki/ca.crt") && directory.kind === "empty";
+  const cutoff = hasOldCa ? withoutOldComponents(platform.clock.nowMs()) : {};
   const kept = await installStores(platform, workspace, withOriginal(target, original), {
     operation: "restore",
-    settings: fromRows,
+    settings: { ...move?.settings, ...cutoff, ...fromRows },
     files,
     remove,
   });
