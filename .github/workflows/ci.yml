@@ -84,6 +84,7 @@ jobs:
         with:
           persist-credentials: false
       - run: sudo apt-get update && sudo apt-get install --yes rpm
+      - run: npm run check:traefik
       - run: npm run package -- --package-version "${GITHUB_REF_NAME#v}"
       - run: npm sbom --sbom-format cyclonedx --package-lock-only --omit dev > release/sbom.cdx.json
       - run: sha256sum sbom.cdx.json >> SHA256SUMS

@@ -9,7 +9,9 @@ import { needsContainers } from "../support/requirements.ts";
 import type { HostLab } from "./host-lab.ts";
 import type { LabHost } from "./lab-host.ts";
 
-const findPrograms = (): Promise<string | undefined> => condaPrograms(`traefik=${traefikImage.split(":v")[1]}`);
+/** conda-forge lacks most patch releases, so this is its newest one of the pinned minor version. */
+const findPrograms = (): Promise<string | undefined> =>
+  condaPrograms(`traefik=${/:v(\d+\.\d+)\./.exec(traefikImage)?.[1]}`);
 
 export async function needsTraefik(): Promise<string | false> {
   return (await needsContainers()) || ((await findPrograms()) === undefined && "micromamba cannot install Traefik");

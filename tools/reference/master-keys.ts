@@ -45,6 +45,7 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "ingress.controller":
     "`traefik` keeps [the built-in ingress](../guides/ingress.md) applied, and `unmanaged` leaves it as it is. Default: `none`, which removes it.",
   "ingress.args": "Its extra flags.",
+  "ingress.image": "Its image. Default: the pinned one.",
   manifestsDir: "Directory of [manifests that are kept applied](../guides/manifests.md).",
   "store.quotaBytes": "Database quota. Default: 2 GiB.",
   "store.autoCompactionMode, store.autoCompactionRetention":

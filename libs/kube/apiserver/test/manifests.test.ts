@@ -255,13 +255,14 @@ t.test("the ingress is installed, changes once all servers agree, and is removed
   for (const name of ["a", "b"]) await start(name, true, { controller: "traefik", args: [] });
   await has("--log.level=INFO");
   await passes("b");
-  const debugging = { controller: "traefik", args: ["Log.Level=DEBUG"] } as const;
+  const debugging = { controller: "traefik", args: ["Log.Level=DEBUG"], image: "example.com/traefik:fixed" } as const;
   await start("a", true, debugging);
   await passes("a");
   t.match(await daemonSet(), "--log.level=INFO");
   await start("b", true, debugging);
   await has("--Log.Level=DEBUG");
   t.notMatch(await daemonSet(), "--log.level=INFO");
+  t.match(await daemonSet(), '"image":"example.com/traefik:fixed"');
   await waitFor(async () => (await problems()) === "", { what: "all its objects are applied", timeoutMs: 60_000 });
 
   for (const name of ["a", "b"]) await start(name, false, off);

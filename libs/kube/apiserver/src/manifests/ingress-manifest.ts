@@ -8,10 +8,12 @@ export interface IngressOptions {
   /** `none` removes what an earlier `traefik` has installed. */
   readonly controller: "traefik" | "none";
   readonly args: readonly string[];
+  /** Default: the pinned one. */
+  readonly image?: string | undefined;
 }
 
-export function ingressManifest({ controller, args }: IngressOptions): ManifestFile {
-  const documents = controller === "traefik" ? traefikObjects(args) : [];
+export function ingressManifest({ controller, args, image }: IngressOptions): ManifestFile {
+  const documents = controller === "traefik" ? traefikObjects(args, image) : [];
   const objects = documents.map(manifestObject).map((object) => ({
     ...object,
     replaces: object.kind === "CustomResourceDefinition" ? ("nothing" as const) : ownLabel,

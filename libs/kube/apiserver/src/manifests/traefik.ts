@@ -2,7 +2,8 @@
 // Ingresses, routes and NetworkPolicies fit. A field that is not set here stays as an administrator has patched it.
 import { ingressService, type JsonObject } from "@triarch/apimachinery";
 
-export const traefikImage = "docker.io/library/traefik:v3.7.1";
+/** `npm run check:traefik` compares it with Traefik's releases. */
+export const traefikImage = "docker.io/library/traefik:v3.7.23";
 /** An object of one of these names that lacks this label belongs to another installation. */
 export const ownLabel = { key: "app.kubernetes.io/managed-by", value: "triarch" } as const;
 
@@ -53,7 +54,7 @@ const defaultArgs = [
 ];
 
 /** @param extraArgs `NAME=VALUE`, with or without dashes. Each replaces the default of its name, in any case. */
-export function traefikObjects(extraArgs: readonly string[]): JsonObject[] {
+export function traefikObjects(extraArgs: readonly string[], image = traefikImage): JsonObject[] {
   const extra = extraArgs.map((arg) => arg.replace(/^--/, ""));
   const nameOf = (arg: string): string => arg.replace(/=[^]*/, "").toLowerCase();
   const kept = defaultArgs.filter((arg) => !extra.some((given) => nameOf(given) === nameOf(arg)));
@@ -72,7 +73,10 @@ export function traefikObjects(extraArgs: readonly string[]): JsonObject[] {
       metadata: { ...metadata, name: retryName },
       spec: { retry: { attempts: 10 } },
     },
-    daemonSet([...kept, ...extra].map((arg) => `--${arg}`)),
+    daemonSet(
+      image,
+      [...kept, ...extra].map((arg) => `--${arg}`),
+    ),
     {
       apiVersion: "v1",
       kind: "Service",
@@ -135,12 +139,12 @@ function access(): JsonObject[] {
 }
 
 /** A Deployment's replicas would all start on a new cluster's first node, or stay pending in a cluster of one. */
-function daemonSet(args: readonly string[]): JsonObject {
+function daemonSet(image: string, args: readonly string[]): JsonObject {
   const httpGet = { path: "/ping", port: "traefik" };
   const folders = ["data", "tmp"];
   const container = {
     name: "traefik",
-    image: traefikImage,
+    image,
     args,
     ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort, protocol: "TCP" })),
     // /ping responds before the routes are loaded.

@@ -145,7 +145,11 @@ export const masterConfig = z.strictObject({
   ),
   manifestsDir: optionalText,
   ingress: z.optional(
-    z.strictObject({ controller: z.enum(["traefik", "none", "unmanaged"]), args: z._default(z.array(text), []) }),
+    z.strictObject({
+      controller: z.enum(["traefik", "none", "unmanaged"]),
+      args: z._default(z.array(text), []),
+      image: optionalText,
+    }),
   ),
   store: z.optional(storeSection),
 });

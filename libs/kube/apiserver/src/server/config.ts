@@ -19,7 +19,7 @@ export async function readConfig(platform: Platform, file: string): Promise<Omit
   const config = parseConfig(await readNamed(platform, file, "--config"), file);
   const source = new ConfigSource(platform, file);
   const { name, clusterToken, clusterId, api, manifestsDir } = config;
-  const { controller = "none", args = [] } = config.ingress ?? {};
+  const { controller = "none", args = [], image } = config.ingress ?? {};
   const initialCluster = Object.entries(config.initialCluster).map(([member, { id, peerUrl, clientUrl }]) => ({
     name: member,
     id,
@@ -54,7 +54,7 @@ export async function readConfig(platform: Platform, file: string): Promise<Omit
     audit: config.audit && (await readAudit(source, config.audit)),
     manifests: {
       directory: manifestsDir && source.resolve(manifestsDir),
-      ingress: controller === "unmanaged" ? undefined : { controller, args },
+      ingress: controller === "unmanaged" ? undefined : { controller, args, image },
     },
     ...(await readSecurity(source, config)),
     tuning: readStoreTuning(source, config.store),

@@ -56,7 +56,8 @@ export function masterConfig(topology: Topology, master: MasterPlan): Readonly<R
 
 function ingressSection({ settings, isScratch }: Topology): object | undefined {
   if (isScratch === true) return { controller: "unmanaged" };
-  return settings.ingress === "traefik" ? { controller: "traefik", args: settings["traefik-arg"] } : undefined;
+  if (settings.ingress !== "traefik") return undefined;
+  return { controller: "traefik", args: settings["traefik-arg"], image: settings["traefik-image"] };
 }
 
 function nodePortsSection(settings: Settings): object {

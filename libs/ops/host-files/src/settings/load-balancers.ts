@@ -31,7 +31,9 @@ export function loadBalancerChoice(settings: Settings): LoadBalancerChoice {
 
 /** @throws OperationError "usage" */
 export function checkIngress(settings: Settings): void {
-  const { ingress, traefikArg } = typedSettings(settings);
+  const { ingress, traefikArg, traefikImage } = typedSettings(settings);
+  if (traefikImage !== undefined && !/^[a-z\d][\w.:/-]*(@sha256:[a-f\d]{64})?$/i.test(traefikImage))
+    throw usageError(`--traefik-image must name an image, such as traefik:v3.7, not ${JSON.stringify(traefikImage)}`);
   if (traefikArg.length > 0 && ingress === undefined)
     throw usageError(
       "--traefik-arg needs --ingress",

@@ -150,6 +150,7 @@ const definitions = {
     local,
   }),
   "traefik-arg": cluster("strings", "extra flag of that Traefik, NAME=VALUE", { local }),
+  "traefik-image": cluster("string", "image of that Traefik (default: the one that this release pins)", { local }),
   "pod-routing": cluster("string", "routing between nodes (default: auto)", {
     choices: ["auto", "vxlan", "direct", "wireguard", "none"],
     local,

@@ -31,6 +31,7 @@ export const settingsInCopy: Readonly<Record<SettingName, CopyDecision>> = {
   "nodeport-addresses": "copied",
   ingress: "copied",
   "traefik-arg": "copied",
+  "traefik-image": "copied",
   name: "copied",
   "bind-address": "copied",
   "advertise-address": "copied",
