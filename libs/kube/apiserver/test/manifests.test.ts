@@ -291,3 +291,43 @@ t.test("a Traefik of the user's own is neither replaced nor removed", async (t) 
   await passes("a");
   t.equal((await call("GET", `${accounts}/traefik`)).body["kind"], "ServiceAccount");
 });
+
+t.test("Traefik's kinds get schemas, but no stored field is dropped and no user's definition replaced", async (t) => {
+  const { start, call, hasProblem } = newCluster(t, ["a"]);
+  const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+  const routes = "/apis/traefik.io/v1alpha1/namespaces/default/ingressroutes";
+  const schemaOf = async (plural: string) =>
+    JSON.stringify((await call("GET", `${definitions}/${plural}.traefik.io`)).body["spec"]);
+  const route = (name: string, field: string) => ({
+    apiVersion: "traefik.io/v1alpha1",
+    kind: "IngressRoute",
+    metadata: { name },
+    spec: { routes: [{ match: "Host(`a`)", [field]: [{ name: "login" }] }] },
+  });
+  const create = (name: string, field: string) => call("POST", `${routes}?fieldValidation=Strict`, route(name, field));
+  const until = (what: string, check: () => Promise<boolean>) => waitFor(check, { what, timeoutMs: 60_000 });
+  await start("a", false, off);
+  const managers = { IngressRoute: "triarch-manifests", TLSStore: "triarch-manifests", TLSOption: "kubectl" };
+  for (const [kind, manager] of Object.entries(managers)) {
+    const plural = `${kind.toLowerCase()}s`;
+    const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+    const versions = [{ name: "v1alpha1", served: true, storage: true, schema }];
+    await call("POST", `${definitions}?fieldManager=${manager}`, {
+      metadata: { name: `${plural}.traefik.io` },
+      spec: { group: "traefik.io", scope: "Namespaced", names: { kind, plural }, versions },
+    });
+  }
+  await until("the route is stored", async () => (await create("old", "middleware")).body["kind"] === "IngressRoute");
+
+  await start("a", false, { controller: "traefik", args: [] });
+  await hasProblem("IngressRoute default/old has the unknown field spec.routes[0].middleware");
+  t.same((await call("GET", `${routes}/old`)).body["spec"], route("old", "middleware").spec);
+  t.match(await schemaOf("tlsstores"), "defaultCertificate");
+  t.notMatch(await schemaOf("tlsoptions"), "clientAuth");
+
+  await call("DELETE", `${routes}/old`);
+  await until("the schema is applied", async () => (await schemaOf("ingressroutes")).includes("middlewares"));
+  await start("a", false, { controller: "traefik", args: [] });
+  t.match((await create("typo", "middleware")).body["message"], 'unknown field "spec.routes[0].middleware"');
+  t.same((await create("right", "middlewares")).body["spec"], route("right", "middlewares").spec);
+});

@@ -16,7 +16,7 @@ export function ingressManifest({ controller, args, image }: IngressOptions): Ma
   const documents = controller === "traefik" ? traefikObjects(args, image) : [];
   const objects = documents.map(manifestObject).map((object) => ({
     ...object,
-    replaces: object.kind === "CustomResourceDefinition" ? ("nothing" as const) : ownLabel,
+    replaces: object.kind === "CustomResourceDefinition" ? ("ownDefinition" as const) : ownLabel,
   }));
   return { kind: "valid", digest: hash("sha256", JSON.stringify(documents)), objects, mayBeTruncated: false };
 }

@@ -8,6 +8,7 @@ import { wholeBody } from "../request/response.ts";
 import type { Handle } from "../request/raw-request.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { type ManifestObject, manifestsUser, type ObjectReference } from "./parse-manifest.ts";
+import { definedKind, managesVersions, pruningProblem } from "./plan-definition.ts";
 import { groupOf, mayPrune, pruneAnnotation } from "./plan-manifests.ts";
 
 export interface ApplierParts {
@@ -19,9 +20,9 @@ export interface ApplierParts {
   readonly retryDelayMs: number;
 }
 
-/** The last attempt to apply one version of an object. */
+/** The last attempt to apply one version of an object. It is settled once applied, or left to its other owner. */
 type Attempt =
-  | { readonly kind: "applied"; readonly resourceVersion: string }
+  | { readonly kind: "settled"; readonly resourceVersion: string }
   | { readonly kind: "failed"; readonly problem: string; readonly delayMs: number; readonly untilMs: number };
 
 const fieldManager = "triarch-manifests";
@@ -36,7 +37,7 @@ export class ServedKinds {
     this.#byKind = Map.groupBy(applicable, ({ group, kind }) => `${group}/${kind}`);
   }
 
-  versionsOf({ apiVersion, kind }: ObjectReference): readonly ResourceInfo[] {
+  versionsOf({ apiVersion, kind }: Pick<ObjectReference, "apiVersion" | "kind">): readonly ResourceInfo[] {
     return this.#byKind.get(`${groupOf(apiVersion)}/${kind}`) ?? [];
   }
 
@@ -70,25 +71,46 @@ export class ObjectApplier {
     const { clock, retryDelayMs } = this.#parts;
     const last = this.#attempts.get(object);
     if (last?.kind === "failed" && clock.monotonicMs() < last.untilMs) return last.problem;
-    if (object.replaces === "nothing") {
-      if (((await this.#read(resource, key, "0")) ?? (await this.#read(resource, key, ""))) !== undefined)
-        return undefined;
-    } else if (last?.kind === "applied") {
+    if (last?.kind === "settled") {
       const stored = await this.#read(resource, key, "0");
       if (stored !== undefined && String(stored.modRevision) === last.resourceVersion) return undefined;
+    }
+    const fail = (problem: string): string => {
+      const previousMs = last?.kind === "failed" ? last.delayMs : 0;
+      const delayMs = nextBackoffMs(previousMs, { firstMs: retryDelayMs, maxMs: retryDelayMsMax });
+      this.#attempts.set(object, { kind: "failed", problem, delayMs, untilMs: clock.monotonicMs() + delayMs });
+      return problem;
+    };
+    const definition = object.replaces === "ownDefinition" ? await this.#read(resource, key, "") : undefined;
+    if (definition !== undefined) {
+      if (!managesVersions(fieldManager, definition.object())) {
+        this.#attempts.set(object, { kind: "settled", resourceVersion: String(definition.modRevision) });
+        return undefined;
+      }
+      const problem = await this.#pruningProblem(object, kinds);
+      if (problem !== undefined) return fail(problem);
     }
     const url = `${pathOf(resource, key)}?fieldManager=${fieldManager}&force=true&fieldValidation=Strict`;
     const { statusCode, document } = await this.#send("PATCH", url, "application/apply-patch+yaml", object.body);
     if (statusCode < 300) {
       const resourceVersion = textAt(objectAt(document, "metadata"), "resourceVersion");
-      this.#attempts.set(object, { kind: "applied", resourceVersion });
+      this.#attempts.set(object, { kind: "settled", resourceVersion });
       return undefined;
     }
-    const problem = textAt(document, "message");
-    const previousMs = last?.kind === "failed" ? last.delayMs : 0;
-    const delayMs = nextBackoffMs(previousMs, { firstMs: retryDelayMs, maxMs: retryDelayMsMax });
-    this.#attempts.set(object, { kind: "failed", problem, delayMs, untilMs: clock.monotonicMs() + delayMs });
-    return problem;
+    return fail(textAt(document, "message"));
+  }
+
+  /** Cost: O(objects of the kind), once for each start and each change of the definition. */
+  async #pruningProblem(object: ManifestObject, kinds: ServedKinds): Promise<string | undefined> {
+    const definition = parseExactJson(Buffer.from(object.body).toString()) as JsonObject;
+    const defined = definedKind(definition);
+    const [resource] = kinds.versionsOf(defined);
+    if (resource === undefined) return `the kind ${defined.kind} is not served yet, so its objects cannot be checked`;
+    const { items } = await this.#parts.store.list(storedResource(resource), { resourceVersion: "" });
+    return pruningProblem(
+      definition,
+      items.map((item) => item.object()),
+    );
   }
 
   /** Whether an object of that name exists and belongs to another installation. */

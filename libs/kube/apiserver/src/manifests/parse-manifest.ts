@@ -19,8 +19,8 @@ export interface ObjectReference {
 export interface ManifestObject extends ObjectReference {
   /** JSON. */
   readonly body: Uint8Array;
-  /** Which existing object of its name it may change: none, or one with this label. Default: any. */
-  readonly replaces?: "nothing" | { readonly key: string; readonly value: string };
+  /** Which existing object of its name it may change: a definition whose schema a manifest set, or one with this label. Default: any. */
+  readonly replaces?: "ownDefinition" | { readonly key: string; readonly value: string };
 }
 
 export const manifestsUser = { name: "system:triarch:manifests", uid: "", groups: ["system:masters"] };

@@ -1,6 +1,7 @@
 // The objects of the setting `ingress: traefik`. Pure. Names, labels and entry points are those of k3s, so that its users'
 // Ingresses, routes and NetworkPolicies fit. A field that is not set here stays as an administrator has patched it.
 import { ingressService, type JsonObject } from "@triarch/apimachinery";
+import { traefikDefinitions } from "./traefik-definitions.ts";
 
 /** `npm run check:traefik` compares it with Traefik's releases. */
 export const traefikImage = "docker.io/library/traefik:v3.7.23";
@@ -14,19 +15,6 @@ const metadata = { namespace, name: "traefik", labels };
 const roleName = "triarch:traefik";
 const retryName = "triarch-retry";
 const ports = { web: 8000, websecure: 8443, traefik: 8080, metrics: 9100 };
-/** Traefik reads no custom resource until all of these exist. */
-const customKinds = [
-  "IngressRoute",
-  "IngressRouteTCP",
-  "IngressRouteUDP",
-  "Middleware",
-  "MiddlewareTCP",
-  "ServersTransport",
-  "ServersTransportTCP",
-  "TLSOption",
-  "TLSStore",
-  "TraefikService",
-];
 
 const defaultArgs = [
   ...Object.entries(ports).map(([name, port]) => `entryPoints.${name}.address=:${port}`),
@@ -59,7 +47,7 @@ export function traefikObjects(extraArgs: readonly string[], image = traefikImag
   const nameOf = (arg: string): string => arg.replace(/=[^]*/, "").toLowerCase();
   const kept = defaultArgs.filter((arg) => !extra.some((given) => nameOf(given) === nameOf(arg)));
   return [
-    ...customKinds.map(definition),
+    ...traefikDefinitions(),
     ...access(),
     {
       apiVersion: "networking.k8s.io/v1",
@@ -92,23 +80,6 @@ export function traefikObjects(extraArgs: readonly string[], image = traefikImag
       },
     },
   ];
-}
-
-/** It has no schema, because Traefik validates what it reads. Traefik's own definitions may be applied over it. */
-function definition(kind: string): JsonObject {
-  const singular = kind.toLowerCase();
-  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
-  return {
-    apiVersion: "apiextensions.k8s.io/v1",
-    kind: "CustomResourceDefinition",
-    metadata: { name: `${singular}s.traefik.io` },
-    spec: {
-      group: "traefik.io",
-      scope: "Namespaced",
-      names: { kind, singular, plural: `${singular}s` },
-      versions: [{ name: "v1alpha1", served: true, storage: true, schema }],
-    },
-  };
 }
 
 function access(): JsonObject[] {
