@@ -109,3 +109,28 @@ t.test("further states", async (t) => {
     "APIService",
   );
 });
+
+t.test("annotations that the built-in Traefik does not apply", async (t) => {
+  const textOf = (
+    ingressClassName: string,
+    names: readonly string[],
+    classes = ["nginx", "traefik", "triarch-nginx"],
+  ) => {
+    const annotations = Object.fromEntries(names.map((name) => [`nginx.ingress.kubernetes.io/${name}`, "a"]));
+    const metadata = { annotations, labels: { "triarch.dev/nginx-restriction": "true" } };
+    const ingress = { metadata, spec: { ingressClassName } };
+    const cluster = { has: () => true, ingressClasses: () => classes, slicesOf: () => [] };
+    return noticesOf("ingresses.networking.k8s.io", ingress, cluster).map(
+      ({ reason, message }) => `${reason} ${message}`,
+    );
+  };
+  t.match(textOf("traefik", ["auth-url", "rewrite-target"]), [
+    /^RestrictionNotEnforced .*not served.*auth-url: set spec.ingressClassName to triarch-nginx/,
+    /^AnnotationsIgnored .*annotations \S+rewrite-target: set/,
+  ]);
+  t.match(textOf("traefik", ["server-snippet"]), [/server-snippet: replace them/]);
+  t.match(textOf("triarch-nginx", ["load-balance", "use-regex"]), [/annotations \S+load-balance: remove/]);
+  t.same(textOf("triarch-nginx", ["auth-url"]), []);
+  t.same(textOf("nginx", ["auth-url"]), []);
+  t.same(textOf("traefik", ["auth-url"], ["traefik"]), [], "a Traefik of the user's own");
+});

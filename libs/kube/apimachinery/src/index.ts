@@ -132,3 +132,4 @@ export {
   rosterName,
 } from "./node-guard.ts";
 export * from "./net/load-balancers.ts";
+export * from "./net/nginx-annotations.ts";

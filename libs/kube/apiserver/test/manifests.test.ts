@@ -10,6 +10,7 @@ import { waitFor } from "@triarch/time";
 import type { IngressOptions } from "../src/manifests/ingress-manifest.ts";
 import { parseManifest } from "../src/manifests/parse-manifest.ts";
 import { type Inventory, planFile, type ServerReport } from "../src/manifests/plan-manifests.ts";
+import { traefikObjects } from "../src/manifests/traefik.ts";
 import { configMap, startTestServer, type TestServer } from "./support/test-server.ts";
 
 const configMaps = "/api/v1/namespaces/default/configmaps";
@@ -330,4 +331,57 @@ t.test("Traefik's kinds get schemas, but no stored field is dropped and no user'
   await start("a", false, { controller: "traefik", args: [] });
   t.match((await create("typo", "middleware")).body["message"], 'unknown field "spec.routes[0].middleware"');
   t.same((await create("right", "middlewares")).body["spec"], route("right", "middlewares").spec);
+});
+
+t.test("an Ingress with a restriction that Traefik would skip is hidden from it, or rejected", async (t) => {
+  const { start, call } = newCluster(t, ["a"]);
+  const ingresses = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
+  const nginx = "nginx.ingress.kubernetes.io";
+  const label = "triarch.dev/nginx-restriction";
+  const ingress = (name: string, annotations: JsonObject, ingressClassName = "traefik") => ({
+    metadata: { name, annotations },
+    spec: { ingressClassName, defaultBackend: { service: { name: "web", port: { number: 80 } } } },
+  });
+  const isHidden = ({ body }: { body: JsonObject }) =>
+    label in (objectAt(objectAt(body, "metadata") ?? {}, "labels") ?? {});
+  const ranges = { [`${nginx}/whitelist-source-range`]: "198.51.100.0/24" };
+  await start("a", false, off);
+  t.notOk(isHidden(await call("POST", ingresses, ingress("old", ranges))), "other controllers' users get no label");
+  await start("a", false, { controller: "traefik", args: [] });
+  const servicePath = "/api/v1/namespaces/kube-system/services/traefik";
+  const exists = async (path: string) => (await call("GET", path)).body["kind"] !== "Status";
+  await waitFor(async () => (await exists(servicePath)) && exists(`${classesPath}/triarch-nginx`), {
+    what: "Traefik is installed",
+    timeoutMs: 60_000,
+  });
+  t.ok(isHidden(await call("GET", `${ingresses}/old`)), "a stored one is hidden first");
+  t.ok(isHidden(await call("PUT", `${ingresses}/old`, ingress("old", ranges))), "an update keeps the label");
+  t.ok(isHidden(await call("POST", ingresses, ingress("new", { "ingress.kubernetes.io/auth-type": "basic" }))));
+  const open = { ...ingress("new", {}), metadata: { name: "new", labels: { [label]: "true" } } };
+  t.same(objectAt((await call("PUT", `${ingresses}/new`, open)).body, "metadata")?.["labels"] ?? {}, {});
+  t.notOk(isHidden(await call("POST", ingresses, ingress("plain", { [`${nginx}/enable-modsecurity`]: "false" }))));
+
+  const create = async (annotations: JsonObject) =>
+    (await call("POST", `${ingresses}?dryRun=All`, ingress("n", annotations, "triarch-nginx"))).body;
+  t.match((await create(ranges))["message"], "set externalTrafficPolicy to Local");
+  const service = (await call("GET", servicePath)).body;
+  await call("PUT", servicePath, {
+    ...service,
+    spec: { ...objectAt(service, "spec"), externalTrafficPolicy: "Local" },
+  });
+  t.equal((await create(ranges))["kind"], "Ingress");
+  const rejected: readonly (readonly [JsonObject, string])[] = [
+    [{ [`${nginx}/denylist-source-range`]: "192.0.2.0/24" }, "Traefik does not enforce it"],
+    [{ [`${nginx}/auth-secret`]: "users" }, "it needs auth-type"],
+    [{ [`${nginx}/auth-tls-secret`]: "default/ca" }, "only HTTPS requests"],
+    [{ [`${nginx}/limit-rps`]: "5/s" }, "whole number"],
+    [{ ...ranges, [`${nginx}/allowlist-source-range`]: "" }, "overrides it"],
+    [{ ...ranges, [`${nginx}/ssl-passthrough`]: "true" }, "no effect beside"],
+    [{ "traefik.ingress.kubernetes.io/router.middlewares": "a@kubernetescrd" }, "only the class traefik"],
+  ];
+  for (const [annotations, problem] of rejected) t.match((await create(annotations))["message"], problem);
+
+  const selector = "--providers.kubernetesIngress.labelSelector=";
+  t.match(JSON.stringify(traefikObjects([])), `"${selector}!${label}"`);
+  t.match(JSON.stringify(traefikObjects([`${selector.toLowerCase()}a=b`])), `"${selector}!${label},a=b"`);
 });

@@ -1,6 +1,7 @@
 // Parts of Services, Endpoints and Ingresses that carry no traffic or have no effect.
-import type { Endpoints, Ingress, Service } from "@triarch/apimachinery";
+import { type Endpoints, type Ingress, ingressClassOf, type Service } from "@triarch/apimachinery";
 import { mirroredPerSubsetMax } from "../endpoint-slice-mirror.ts";
+import { ingressAnnotationNotices } from "./ingress-annotations.ts";
 import { patienceMs, type Notice, type Surroundings } from "./notice.ts";
 
 const topologyAnnotations = ["service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"];
@@ -50,9 +51,11 @@ export function* endpointsNotices({ subsets = [] }: Endpoints): Generator<Notice
 }
 
 /** An Ingress of which only the metadata is known always gets a notice. */
-export function* ingressNotices({ metadata, spec, status }: Ingress, cluster: Surroundings): Generator<Notice> {
+export function* ingressNotices(ingress: Ingress, cluster: Surroundings): Generator<Notice> {
+  yield* ingressAnnotationNotices(ingress, cluster);
+  const { spec, status } = ingress;
   const classes = cluster.ingressClasses();
-  const name = spec?.ingressClassName ?? metadata?.annotations?.["kubernetes.io/ingress.class"];
+  const name = ingressClassOf(ingress);
   if (name !== undefined && classes.includes(name)) return;
   // Some controllers serve an Ingress without a class. One that was uninstalled leaves its address behind.
   if (spec?.ingressClassName === undefined && (status?.loadBalancer?.ingress ?? []).length > 0) return;

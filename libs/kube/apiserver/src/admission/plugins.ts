@@ -19,6 +19,7 @@ import { claimResize } from "./claim-resize.ts";
 import { defaultIngressClass, defaultStorageClass } from "./default-classes.ts";
 import { heldNamespaces } from "./held-namespaces.ts";
 import { hostMembership } from "./host-membership.ts";
+import { ingressRestrictions } from "./ingress-restrictions.ts";
 import { limitRanger } from "./limit-ranger.ts";
 import { namespaceLifecycle } from "./namespace-lifecycle.ts";
 import { namespaceLookup } from "./namespace-lookup.ts";
@@ -137,5 +138,5 @@ export function admissionPlugins(platform: Platform, options: PluginOptions): re
     all.every(({ name }) => admissionChoiceProblem({ enable: [name] }) === undefined),
     "every admission plugin has a default",
   );
-  return [claimStatusAccess(authorizer), ...enabled];
+  return [claimStatusAccess(authorizer), ...enabled, ingressRestrictions(store)];
 }

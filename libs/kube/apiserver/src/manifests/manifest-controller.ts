@@ -6,6 +6,7 @@ import type { Logger } from "@triarch/telemetry/internal";
 import { pauseWhenDue } from "../request/pause.ts";
 import type { Handle } from "../request/raw-request.ts";
 import type { CustomResources } from "../resources/custom-resources.ts";
+import { IngressLabeller } from "./ingress-labeller.ts";
 import { ingressManifest, type IngressOptions } from "./ingress-manifest.ts";
 import { ManifestDirectory, type ManifestFile, type Scan } from "./manifest-directory.ts";
 import { ingressFile, ManifestRecords, type RecordParts } from "./manifest-records.ts";
@@ -61,6 +62,7 @@ export class ManifestController {
   #ingress: ManifestFile | undefined;
   readonly #records: ManifestRecords;
   readonly #applier: ObjectApplier;
+  readonly #labeller: IngressLabeller;
   readonly #appliedSinceMs = new WeakMap<ValidFile, number>();
   /** The problems of the current pass, by path. */
   #problems = new Map<string, string[]>();
@@ -78,6 +80,7 @@ export class ManifestController {
     this.#ingress = ingress && ingressManifest(ingress);
     this.#records = new ManifestRecords(parts);
     this.#applier = new ObjectApplier(platform, { ...parts, retryDelayMs: periodMs });
+    this.#labeller = new IngressLabeller(parts.store, this.#applier);
   }
 
   /** Resolves once the signal has aborted, or nothing is left to keep applied. */
@@ -118,7 +121,8 @@ export class ManifestController {
     const held = [...inventories.values()].filter(({ file }) =>
       reports.some((report) => Object.hasOwn(report.files, file)),
     );
-    await this.#apply(await this.#withoutRivals(active, kinds), kinds, ownersOf(held, kinds));
+    const applicable = await this.#withIngressesLabelled(await this.#withoutRivals(active, kinds));
+    await this.#apply(applicable, kinds, ownersOf(held, kinds));
     for (const file of active) await this.#prune(file, kinds, () => this.#wantedKeys(held, scan, kinds));
     const problems = this.#problemLines();
     if (!isDeepStrictEqual(problems, previous?.problems ?? []))
@@ -137,6 +141,15 @@ export class ManifestController {
       return active.filter((file) => file !== ingress);
     }
     return active;
+  }
+
+  /** Traefik is not installed or changed while it would serve an Ingress without one of its restrictions. */
+  async #withIngressesLabelled(active: readonly ActiveFile[]): Promise<readonly ActiveFile[]> {
+    const ingress = active.find(({ inventory }) => inventory.file === ingressFile);
+    if (ingress === undefined || ingress.file.objects.length === 0) return active;
+    const problems = await this.#labeller.label();
+    for (const problem of problems) this.#report(ingressFile, problem);
+    return problems.length === 0 ? active : active.filter((file) => file !== ingress);
   }
 
   /** The report of a server that is down still counts; that of a removed one is deleted. */

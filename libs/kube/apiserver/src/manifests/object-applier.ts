@@ -113,6 +113,15 @@ export class ObjectApplier {
     );
   }
 
+  /** Adds labels to any object, if it still exists. @returns the problem, if any */
+  async label(resource: ResourceInfo, key: ObjectKey, labels: JsonObject): Promise<string | undefined> {
+    const body = Buffer.from(exactJson({ metadata: { labels } }));
+    // Another manager's name, so that the object does not count as one that a manifest has set.
+    const url = `${pathOf(resource, key)}?fieldManager=triarch-labels`;
+    const { statusCode, document } = await this.#send("PATCH", url, "application/merge-patch+json", body);
+    return statusCode < 300 || statusCode === 404 ? undefined : textAt(document, "message");
+  }
+
   /** Whether an object of that name exists and belongs to another installation. */
   async isForeign(object: ObjectReference & Pick<ManifestObject, "replaces">, kinds: ServedKinds): Promise<boolean> {
     const { replaces, name } = object;

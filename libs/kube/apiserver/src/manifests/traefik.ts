@@ -1,6 +1,6 @@
 // The objects of the setting `ingress: traefik`. Pure. Names, labels and entry points are those of k3s, so that its users'
 // Ingresses, routes and NetworkPolicies fit. A field that is not set here stays as an administrator has patched it.
-import { ingressService, type JsonObject } from "@triarch/apimachinery";
+import { ingressService, type JsonObject, nginxClass, nginxRestrictionLabel } from "@triarch/apimachinery";
 import { traefikDefinitions } from "./traefik-definitions.ts";
 
 /** `npm run check:traefik` compares it with Traefik's releases. */
@@ -14,6 +14,8 @@ const labels = { ...selector, [ownLabel.key]: ownLabel.value };
 const metadata = { namespace, name: "traefik", labels };
 const roleName = "triarch:traefik";
 const retryName = "triarch-retry";
+const nginxController = "triarch.dev/traefik-nginx";
+const selectorArg = "providers.kubernetesIngress.labelSelector";
 const ports = { web: 8000, websecure: 8443, traefik: 8080, metrics: 9100 };
 
 const defaultArgs = [
@@ -34,6 +36,16 @@ const defaultArgs = [
   "providers.kubernetesIngress=true",
   "providers.kubernetesIngress.allowEmptyServices=true",
   `providers.kubernetesIngress.ingressEndpoint.publishedService=${ingressService}`,
+  `${selectorArg}=`,
+  "providers.kubernetesIngressNGINX=true",
+  `providers.kubernetesIngressNGINX.controllerClass=${nginxController}`,
+  `providers.kubernetesIngressNGINX.ingressClass=${nginxClass}`,
+  `providers.kubernetesIngressNGINX.publishService=${ingressService}`,
+  "providers.kubernetesIngressNGINX.httpEntryPoint=web",
+  "providers.kubernetesIngressNGINX.httpsEntryPoint=websecure",
+  // This provider has timeouts of its own, in whole seconds.
+  "providers.kubernetesIngressNGINX.proxyConnectTimeout=1",
+  "providers.kubernetesIngressNGINX.upstreamKeepaliveTimeout=2",
   "metrics.prometheus.entryPoint=metrics",
   "api.dashboard=true",
   "ping=true",
@@ -46,6 +58,12 @@ export function traefikObjects(extraArgs: readonly string[], image = traefikImag
   const extra = extraArgs.map((arg) => arg.replace(/^--/, ""));
   const nameOf = (arg: string): string => arg.replace(/=[^]*/, "").toLowerCase();
   const kept = defaultArgs.filter((arg) => !extra.some((given) => nameOf(given) === nameOf(arg)));
+  // A selector of the user's own narrows ours, which keeps the Ingresses with an unenforced restriction unserved.
+  const args = [...kept, ...extra].map((arg) => {
+    if (nameOf(arg) !== nameOf(selectorArg)) return arg;
+    const terms = [`!${nginxRestrictionLabel}`, arg.slice(selectorArg.length + 1)];
+    return `${selectorArg}=${terms.filter((term) => term !== "").join()}`;
+  });
   return [
     ...traefikDefinitions(),
     ...access(),
@@ -56,6 +74,12 @@ export function traefikObjects(extraArgs: readonly string[], image = traefikImag
       spec: { controller: "traefik.io/ingress-controller" },
     },
     {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "IngressClass",
+      metadata: { name: nginxClass, labels },
+      spec: { controller: nginxController },
+    },
+    {
       apiVersion: "traefik.io/v1alpha1",
       kind: "Middleware",
       metadata: { ...metadata, name: retryName },
@@ -63,7 +87,7 @@ export function traefikObjects(extraArgs: readonly string[], image = traefikImag
     },
     daemonSet(
       image,
-      [...kept, ...extra].map((arg) => `--${arg}`),
+      args.map((arg) => `--${arg}`),
     ),
     {
       apiVersion: "v1",
