@@ -74,8 +74,8 @@ export function nginxRestrictions(annotations: Annotations): string[] {
 }
 
 /**
- * A restriction that Traefik would skip in the class `nginxClass` while it serves the Ingress. Traefik itself serves no
- * Ingress whose Secret or range it cannot use.
+ * A restriction that Traefik would skip in the class `nginxClass` while it serves the Ingress. The pinned version
+ * itself serves no Ingress whose Secret or range it cannot use.
  *
  * @param seesClients whether Traefik's connections have the clients' own addresses
  */

@@ -1,5 +1,5 @@
 // Builders of structural schemas for built-in custom resources, and the fields that such a schema would prune. Pure.
-import { isObject, type JsonObject, objectAt, ownField } from "@triarch/apimachinery";
+import { isObject, type JsonObject, type JsonValue, objectAt, ownField } from "@triarch/apimachinery";
 
 export type Fields = Readonly<Record<string, JsonObject>>;
 
@@ -23,14 +23,11 @@ export function each(schema: JsonObject, names: string): Fields {
 }
 
 /** The paths of the fields in `value` that the schema does not name. An object without `properties` is not examined. */
-export function* unknownFields(
-  schema: JsonObject,
-  value: JsonObject[string] | undefined,
-  path = "",
-): Generator<string> {
+export function* unknownFields(schema: JsonObject, value: JsonValue | undefined, path = ""): Generator<string> {
   const [items, properties] = [objectAt(schema, "items"), objectAt(schema, "properties")];
   if (items !== undefined && Array.isArray(value)) {
-    for (const [index, item] of value.entries()) yield* unknownFields(items, item, `${path}[${index}]`);
+    for (const [index, item] of (value as readonly JsonValue[]).entries())
+      yield* unknownFields(items, item, `${path}[${index}]`);
   }
   if (properties === undefined || !isObject(value)) return;
   for (const [name, child] of Object.entries(value)) {
