@@ -35,6 +35,7 @@ const rootEntries = [
   "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
   "tools/lint/{effects,layers,import-order}.js",
   "tools/monitoring/panels.ts",
+  "tools/package/check-traefik.ts",
   "tools/test/{nx-plugin.js,input-hashes.ts,package-tests.ts,host/inert-domain.ts,host/module-hooks.ts}",
 ];
 

@@ -373,7 +373,7 @@ t.test("an Ingress with a restriction that Traefik would skip is hidden from it,
   const rejected: readonly (readonly [JsonObject, string])[] = [
     [{ [`${nginx}/denylist-source-range`]: "192.0.2.0/24" }, "Traefik does not enforce it"],
     [{ [`${nginx}/auth-secret`]: "users" }, "it needs auth-type"],
-    [{ [`${nginx}/auth-tls-secret`]: "default/ca" }, "only HTTPS requests"],
+    [{ [`${nginx}/auth-tls-secret`]: "default/ca" }, "Traefik does not enforce it"],
     [{ [`${nginx}/limit-rps`]: "5/s" }, "whole number"],
     [{ ...ranges, [`${nginx}/allowlist-source-range`]: "" }, "overrides it"],
     [{ ...ranges, [`${nginx}/ssl-passthrough`]: "true" }, "no effect beside"],

@@ -36,6 +36,6 @@ function* ignored(keys: readonly string[], className: string, remedy: string): G
 }
 
 function remedyFor(keys: readonly string[]): string {
-  const replace = "replace them with Traefik's Middlewares";
+  const replace = "replace them with Traefik's Middlewares or TLSOptions";
   return keys.every(isSupportedByNginxClass) ? `set spec.ingressClassName to ${nginxClass}, or ${replace}` : replace;
 }

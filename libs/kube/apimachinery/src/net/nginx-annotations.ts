@@ -24,13 +24,16 @@ const restrictionNames = new Set([
     configuration-snippet denylist-source-range enable-modsecurity enable-owasp-core-rules modsecurity-snippet
     proxy-ssl-verify server-snippet`),
 ]);
-/** Those that the pinned version applies. Snippets are turned off, and it has no ModSecurity. */
+/**
+ * Those that the pinned version applies. Snippets are turned off, and it has no ModSecurity. Client certificates are
+ * left out, because it serves the Ingress without them if the Secret has no CA, or a rule no paths.
+ */
 const supportedNames = new Set([
   ...rangeNames,
   ...limitNames,
   ...words(`affinity affinity-canary-behavior app-root auth-method auth-realm auth-response-headers auth-secret
-    auth-secret-type auth-signin auth-tls-pass-certificate-to-upstream auth-tls-secret auth-tls-verify-client auth-type
-    auth-url backend-protocol canary canary-by-cookie canary-by-header canary-by-header-pattern canary-by-header-value
+    auth-secret-type auth-signin auth-type auth-url
+    backend-protocol canary canary-by-cookie canary-by-header canary-by-header-pattern canary-by-header-value
     canary-weight canary-weight-total client-body-buffer-size cors-allow-credentials cors-allow-headers
     cors-allow-methods cors-allow-origin cors-expose-headers cors-max-age custom-headers custom-http-errors
     default-backend enable-access-log enable-cors enable-global-auth force-ssl-redirect from-to-www-redirect
@@ -80,27 +83,21 @@ export function nginxRestrictions(annotations: Annotations): string[] {
  * @param seesClients whether Traefik's connections have the clients' own addresses
  */
 export function unenforcedRestriction(
-  { metadata, spec }: Ingress,
+  { metadata }: Ingress,
   seesClients: boolean,
 ): { key: string; problem: string } | undefined {
   const annotations: Annotations = metadata?.annotations ?? {};
   const valueOf = (name: string) => annotations[prefix + name];
   const isOn = (name: string) => valueOf(name)?.toLowerCase() === "true";
-  const rules = spec?.rules ?? [];
-  const isHttpsOnly =
-    isOn("force-ssl-redirect") ||
-    ((spec?.tls ?? []).length > 0 && (valueOf("ssl-redirect") === undefined || isOn("ssl-redirect")));
   const problemOf = (key: string): string | undefined => {
     const name = key.slice(prefix.length);
     if (!isSupportedByNginxClass(key))
-      return "Traefik does not enforce it: replace it with a Middleware, in the class traefik";
+      return "Traefik does not enforce it: replace it with a Middleware or TLSOption, in the class traefik";
     if (name === "canary") return isOn(name) ? undefined : "its value must be true or false";
     if (isOn("ssl-passthrough") || isOn("canary"))
       return "it has no effect beside ssl-passthrough or canary: remove one of them";
     if (name === "auth-secret" && valueOf("auth-type") === undefined) return "it needs auth-type: add that annotation";
     if (name === "proxy-ssl-verify" && !/^on$/i.test(valueOf(name) ?? "")) return "its value must be on or off";
-    if (name === "auth-tls-secret" && !(isHttpsOnly && rules.length > 0 && rules.every(({ host }) => host)))
-      return "it protects only HTTPS requests for a named host: give each rule a host, and set force-ssl-redirect";
     if (limitNames.includes(name) && !/^\d{1,9}$/.test(valueOf(name) ?? "")) return "its value must be a whole number";
     if (!rangeNames.includes(name)) return undefined;
     if (valueOf("allowlist-source-range") === "")
