@@ -133,3 +133,4 @@ export {
 } from "./node-guard.ts";
 export * from "./net/load-balancer-limits.ts";
 export * from "./net/load-balancers.ts";
+export * from "./net/nginx-annotations.ts";

@@ -10,6 +10,7 @@ import { waitFor } from "@triarch/time";
 import type { IngressOptions } from "../src/manifests/ingress-manifest.ts";
 import { parseManifest } from "../src/manifests/parse-manifest.ts";
 import { type Inventory, planFile, type ServerReport } from "../src/manifests/plan-manifests.ts";
+import { traefikObjects } from "../src/manifests/traefik.ts";
 import { configMap, startTestServer, type TestServer } from "./support/test-server.ts";
 
 const configMaps = "/api/v1/namespaces/default/configmaps";
@@ -255,13 +256,14 @@ t.test("the ingress is installed, changes once all servers agree, and is removed
   for (const name of ["a", "b"]) await start(name, true, { controller: "traefik", args: [] });
   await has("--log.level=INFO");
   await passes("b");
-  const debugging = { controller: "traefik", args: ["Log.Level=DEBUG"] } as const;
+  const debugging = { controller: "traefik", args: ["Log.Level=DEBUG"], image: "example.com/traefik:fixed" } as const;
   await start("a", true, debugging);
   await passes("a");
   t.match(await daemonSet(), "--log.level=INFO");
   await start("b", true, debugging);
   await has("--Log.Level=DEBUG");
   t.notMatch(await daemonSet(), "--log.level=INFO");
+  t.match(await daemonSet(), '"image":"example.com/traefik:fixed"');
   await waitFor(async () => (await problems()) === "", { what: "all its objects are applied", timeoutMs: 60_000 });
 
   for (const name of ["a", "b"]) await start(name, false, off);
@@ -289,4 +291,97 @@ t.test("a Traefik of the user's own is neither replaced nor removed", async (t) 
   await start("a", true, off);
   await passes("a");
   t.equal((await call("GET", `${accounts}/traefik`)).body["kind"], "ServiceAccount");
+});
+
+t.test("Traefik's kinds get schemas, but no stored field is dropped and no user's definition replaced", async (t) => {
+  const { start, call, hasProblem } = newCluster(t, ["a"]);
+  const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+  const routes = "/apis/traefik.io/v1alpha1/namespaces/default/ingressroutes";
+  const schemaOf = async (plural: string) =>
+    JSON.stringify((await call("GET", `${definitions}/${plural}.traefik.io`)).body["spec"]);
+  const route = (name: string, field: string) => ({
+    apiVersion: "traefik.io/v1alpha1",
+    kind: "IngressRoute",
+    metadata: { name },
+    spec: { routes: [{ match: "Host(`a`)", [field]: [{ name: "login" }] }] },
+  });
+  const create = (name: string, field: string) => call("POST", `${routes}?fieldValidation=Strict`, route(name, field));
+  const until = (what: string, check: () => Promise<boolean>) => waitFor(check, { what, timeoutMs: 60_000 });
+  await start("a", false, off);
+  const managers = { IngressRoute: "triarch-manifests", TLSStore: "triarch-manifests", TLSOption: "kubectl" };
+  for (const [kind, manager] of Object.entries(managers)) {
+    const plural = `${kind.toLowerCase()}s`;
+    const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+    const versions = [{ name: "v1alpha1", served: true, storage: true, schema }];
+    await call("POST", `${definitions}?fieldManager=${manager}`, {
+      metadata: { name: `${plural}.traefik.io` },
+      spec: { group: "traefik.io", scope: "Namespaced", names: { kind, plural }, versions },
+    });
+  }
+  await until("the route is stored", async () => (await create("old", "middleware")).body["kind"] === "IngressRoute");
+
+  await start("a", false, { controller: "traefik", args: [] });
+  await hasProblem("IngressRoute default/old has the unknown field spec.routes[0].middleware");
+  t.same((await call("GET", `${routes}/old`)).body["spec"], route("old", "middleware").spec);
+  t.match(await schemaOf("tlsstores"), "defaultCertificate");
+  t.notMatch(await schemaOf("tlsoptions"), "clientAuth");
+
+  await call("DELETE", `${routes}/old`);
+  await until("the schema is applied", async () => (await schemaOf("ingressroutes")).includes("middlewares"));
+  await start("a", false, { controller: "traefik", args: [] });
+  t.match((await create("typo", "middleware")).body["message"], 'unknown field "spec.routes[0].middleware"');
+  t.same((await create("right", "middlewares")).body["spec"], route("right", "middlewares").spec);
+});
+
+t.test("an Ingress with a restriction that Traefik would skip is hidden from it, or rejected", async (t) => {
+  const { start, call } = newCluster(t, ["a"]);
+  const ingresses = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
+  const nginx = "nginx.ingress.kubernetes.io";
+  const label = "triarch.dev/nginx-restriction";
+  const ingress = (name: string, annotations: JsonObject, ingressClassName = "traefik") => ({
+    metadata: { name, annotations },
+    spec: { ingressClassName, defaultBackend: { service: { name: "web", port: { number: 80 } } } },
+  });
+  const isHidden = ({ body }: { body: JsonObject }) =>
+    label in (objectAt(objectAt(body, "metadata") ?? {}, "labels") ?? {});
+  const ranges = { [`${nginx}/whitelist-source-range`]: "198.51.100.0/24" };
+  await start("a", false, off);
+  t.notOk(isHidden(await call("POST", ingresses, ingress("old", ranges))), "other controllers' users get no label");
+  await start("a", false, { controller: "traefik", args: [] });
+  const servicePath = "/api/v1/namespaces/kube-system/services/traefik";
+  const exists = async (path: string) => (await call("GET", path)).body["kind"] !== "Status";
+  await waitFor(async () => (await exists(servicePath)) && exists(`${classesPath}/triarch-nginx`), {
+    what: "Traefik is installed",
+    timeoutMs: 60_000,
+  });
+  t.ok(isHidden(await call("GET", `${ingresses}/old`)), "a stored one is hidden first");
+  t.ok(isHidden(await call("PUT", `${ingresses}/old`, ingress("old", ranges))), "an update keeps the label");
+  t.ok(isHidden(await call("POST", ingresses, ingress("new", { "ingress.kubernetes.io/auth-type": "basic" }))));
+  const open = { ...ingress("new", {}), metadata: { name: "new", labels: { [label]: "true" } } };
+  t.same(objectAt((await call("PUT", `${ingresses}/new`, open)).body, "metadata")?.["labels"] ?? {}, {});
+  t.notOk(isHidden(await call("POST", ingresses, ingress("plain", { [`${nginx}/enable-modsecurity`]: "false" }))));
+
+  const create = async (annotations: JsonObject) =>
+    (await call("POST", `${ingresses}?dryRun=All`, ingress("n", annotations, "triarch-nginx"))).body;
+  t.match((await create(ranges))["message"], "set externalTrafficPolicy to Local");
+  const service = (await call("GET", servicePath)).body;
+  await call("PUT", servicePath, {
+    ...service,
+    spec: { ...objectAt(service, "spec"), externalTrafficPolicy: "Local" },
+  });
+  t.equal((await create(ranges))["kind"], "Ingress");
+  const rejected: readonly (readonly [JsonObject, string])[] = [
+    [{ [`${nginx}/denylist-source-range`]: "192.0.2.0/24" }, "Traefik does not enforce it"],
+    [{ [`${nginx}/auth-secret`]: "users" }, "it needs auth-type"],
+    [{ [`${nginx}/auth-tls-secret`]: "default/ca" }, "Traefik does not enforce it"],
+    [{ [`${nginx}/limit-rps`]: "5/s" }, "whole number"],
+    [{ ...ranges, [`${nginx}/allowlist-source-range`]: "" }, "overrides it"],
+    [{ ...ranges, [`${nginx}/ssl-passthrough`]: "true" }, "no effect beside"],
+    [{ "traefik.ingress.kubernetes.io/router.middlewares": "a@kubernetescrd" }, "only the class traefik"],
+  ];
+  for (const [annotations, problem] of rejected) t.match((await create(annotations))["message"], problem);
+
+  const selector = "--providers.kubernetesIngress.labelSelector=";
+  t.match(JSON.stringify(traefikObjects([])), `"${selector}!${label}"`);
+  t.match(JSON.stringify(traefikObjects([`${selector.toLowerCase()}a=b`])), `"${selector}!${label},a=b"`);
 });

@@ -1,8 +1,10 @@
 // The objects of the setting `ingress: traefik`. Pure. Names, labels and entry points are those of k3s, so that its users'
 // Ingresses, routes and NetworkPolicies fit. A field that is not set here stays as an administrator has patched it.
-import { ingressService, type JsonObject } from "@triarch/apimachinery";
+import { ingressService, type JsonObject, nginxClass, nginxRestrictionLabel } from "@triarch/apimachinery";
+import { traefikDefinitions } from "./traefik-definitions.ts";
 
-export const traefikImage = "docker.io/library/traefik:v3.7.1";
+/** `npm run check:traefik` compares it with Traefik's releases. */
+export const traefikImage = "docker.io/library/traefik:v3.7.23";
 /** An object of one of these names that lacks this label belongs to another installation. */
 export const ownLabel = { key: "app.kubernetes.io/managed-by", value: "triarch" } as const;
 
@@ -12,20 +14,9 @@ const labels = { ...selector, [ownLabel.key]: ownLabel.value };
 const metadata = { namespace, name: "traefik", labels };
 const roleName = "triarch:traefik";
 const retryName = "triarch-retry";
+const nginxController = "triarch.dev/traefik-nginx";
+const selectorArg = "providers.kubernetesIngress.labelSelector";
 const ports = { web: 8000, websecure: 8443, traefik: 8080, metrics: 9100 };
-/** Traefik reads no custom resource until all of these exist. */
-const customKinds = [
-  "IngressRoute",
-  "IngressRouteTCP",
-  "IngressRouteUDP",
-  "Middleware",
-  "MiddlewareTCP",
-  "ServersTransport",
-  "ServersTransportTCP",
-  "TLSOption",
-  "TLSStore",
-  "TraefikService",
-];
 
 const defaultArgs = [
   ...Object.entries(ports).map(([name, port]) => `entryPoints.${name}.address=:${port}`),
@@ -45,6 +36,16 @@ const defaultArgs = [
   "providers.kubernetesIngress=true",
   "providers.kubernetesIngress.allowEmptyServices=true",
   `providers.kubernetesIngress.ingressEndpoint.publishedService=${ingressService}`,
+  `${selectorArg}=`,
+  "providers.kubernetesIngressNGINX=true",
+  `providers.kubernetesIngressNGINX.controllerClass=${nginxController}`,
+  `providers.kubernetesIngressNGINX.ingressClass=${nginxClass}`,
+  `providers.kubernetesIngressNGINX.publishService=${ingressService}`,
+  "providers.kubernetesIngressNGINX.httpEntryPoint=web",
+  "providers.kubernetesIngressNGINX.httpsEntryPoint=websecure",
+  // This provider has timeouts of its own, in whole seconds.
+  "providers.kubernetesIngressNGINX.proxyConnectTimeout=1",
+  "providers.kubernetesIngressNGINX.upstreamKeepaliveTimeout=2",
   "metrics.prometheus.entryPoint=metrics",
   "api.dashboard=true",
   "ping=true",
@@ -53,12 +54,18 @@ const defaultArgs = [
 ];
 
 /** @param extraArgs `NAME=VALUE`, with or without dashes. Each replaces the default of its name, in any case. */
-export function traefikObjects(extraArgs: readonly string[]): JsonObject[] {
+export function traefikObjects(extraArgs: readonly string[], image = traefikImage): JsonObject[] {
   const extra = extraArgs.map((arg) => arg.replace(/^--/, ""));
   const nameOf = (arg: string): string => arg.replace(/=[^]*/, "").toLowerCase();
   const kept = defaultArgs.filter((arg) => !extra.some((given) => nameOf(given) === nameOf(arg)));
+  // A selector of the user's own narrows ours, which keeps the Ingresses with an unenforced restriction unserved.
+  const args = [...kept, ...extra].map((arg) => {
+    if (nameOf(arg) !== nameOf(selectorArg)) return arg;
+    const terms = [`!${nginxRestrictionLabel}`, arg.slice(selectorArg.length + 1)];
+    return `${selectorArg}=${terms.filter((term) => term !== "").join()}`;
+  });
   return [
-    ...customKinds.map(definition),
+    ...traefikDefinitions(),
     ...access(),
     {
       apiVersion: "networking.k8s.io/v1",
@@ -67,12 +74,21 @@ export function traefikObjects(extraArgs: readonly string[]): JsonObject[] {
       spec: { controller: "traefik.io/ingress-controller" },
     },
     {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "IngressClass",
+      metadata: { name: nginxClass, labels },
+      spec: { controller: nginxController },
+    },
+    {
       apiVersion: "traefik.io/v1alpha1",
       kind: "Middleware",
       metadata: { ...metadata, name: retryName },
       spec: { retry: { attempts: 10 } },
     },
-    daemonSet([...kept, ...extra].map((arg) => `--${arg}`)),
+    daemonSet(
+      image,
+      args.map((arg) => `--${arg}`),
+    ),
     {
       apiVersion: "v1",
       kind: "Service",
@@ -88,23 +104,6 @@ export function traefikObjects(extraArgs: readonly string[]): JsonObject[] {
       },
     },
   ];
-}
-
-/** It has no schema, because Traefik validates what it reads. Traefik's own definitions may be applied over it. */
-function definition(kind: string): JsonObject {
-  const singular = kind.toLowerCase();
-  const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
-  return {
-    apiVersion: "apiextensions.k8s.io/v1",
-    kind: "CustomResourceDefinition",
-    metadata: { name: `${singular}s.traefik.io` },
-    spec: {
-      group: "traefik.io",
-      scope: "Namespaced",
-      names: { kind, singular, plural: `${singular}s` },
-      versions: [{ name: "v1alpha1", served: true, storage: true, schema }],
-    },
-  };
 }
 
 function access(): JsonObject[] {
@@ -135,12 +134,12 @@ function access(): JsonObject[] {
 }
 
 /** A Deployment's replicas would all start on a new cluster's first node, or stay pending in a cluster of one. */
-function daemonSet(args: readonly string[]): JsonObject {
+function daemonSet(image: string, args: readonly string[]): JsonObject {
   const httpGet = { path: "/ping", port: "traefik" };
   const folders = ["data", "tmp"];
   const container = {
     name: "traefik",
-    image: traefikImage,
+    image,
     args,
     ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort, protocol: "TCP" })),
     // /ping responds before the routes are loaded.
