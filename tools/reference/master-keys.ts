@@ -47,6 +47,8 @@ export const masterKeys: Readonly<Record<string, string>> = {
   "ingress.args": "Its extra flags.",
   manifestsDir: "Directory of [manifests that are kept applied](../guides/manifests.md).",
   "store.quotaBytes": "Database quota. Default: 2 GiB.",
+  "store.ballastBytes":
+    "Disk space that the store [holds against other writers](../internals/store.md#the-ballast). Default: none.",
   "store.autoCompactionMode, store.autoCompactionRetention":
     "`periodic` with a duration, or `revision` with a count. A retention of 0, or a mode without one, turns [compaction](../internals/store.md#compaction) off.",
   "store.hashCheckInterval": "How often members compare their data.",
