@@ -1,48 +1,19 @@
 // Executes docs/guides/moving-a-cluster.md in the lab, from Kubernetes' own control plane on kine and on etcd, and compares
 // each verdict of the check with what happens. With TRIARCH_TRAEFIK_CHART, the folder of Traefik's Helm chart, the old
 // cluster also has Traefik as k3s installs it.
-import { readFileSync } from "node:fs";
 import t from "tap";
 import { needsLab } from "@triarch/lab";
 import { healthy } from "../hosts/servers.ts";
 import { patienceMs } from "../hosts/test-host.ts";
 import { HostLab } from "../lab/host-lab.ts";
-import { quoted, type LabHost } from "../lab/lab-host.ts";
 import { expectVerdicts, plant, readVerdicts } from "../move/verdicts.ts";
 import { MoveSite, needsMoveSite } from "../move/move-site.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { shellBlocks } from "./shell-blocks.ts";
+import { copy, follow, join, leave, orFindings, prepare, prove, release, restore, stop, token } from "./move-guide.ts";
 
 const timeout = 2_400_000;
-const guide = readFileSync(new URL("../../docs/guides/moving-a-cluster.md", import.meta.url), "utf8");
-const [
-  check = "",
-  configure = "",
-  stop = "",
-  copy = "",
-  restore = "",
-  token = "",
-  join = "",
-  prove = "",
-  leave = "",
-  release = "",
-] = shellBlocks(guide).map(({ commands }) => commands);
 const skip = await needs(needsLab(), needsKubectl(), needsMoveSite());
-
-/** Runs blocks as the reader does: with own values in place of the examples, in the folder that the first one has entered. */
-function follow(host: LabHost, commands: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
-  const values: Readonly<Record<string, string>> = { ADDRESS: host.address, ...variables };
-  const script = commands.replace(/^(\w+)=.*$/gm, (example, name: string) => {
-    const value = values[name];
-    return value === undefined ? example : `${name}=${quoted([value])}`;
-  });
-  return host.run(`exec 2>&1; [ ! -d /root/old ] || cd /root/old\n${script}`);
-}
-
-/** The planted incompatibilities make the check exit with 1. */
-const orFindings = (commands: string): string => `${commands.trimEnd()} || [ $? = 1 ]\n`;
-const prepare = orFindings(check) + orFindings(configure);
 
 t.setTimeout(2 * timeout);
 t.test("from one k3s server on SQLite to three servers", { timeout, skip }, async (t) => {

@@ -16,7 +16,8 @@ import { until } from "../support/until.ts";
 import * as objects from "./distribution-objects.ts";
 import { type Distribution, needsSourceCluster, SourceCluster } from "./source-cluster.ts";
 
-const shared = "/srv/move";
+/** A folder that all machines have. */
+export const shared = "/srv/move";
 const packages = ["rsync", "openssh-server", "openssh-client"];
 const traefikChart = process.env["TRIARCH_TRAEFIK_CHART"];
 const volumePath = "/var/lib/rancher/k3s/storage/pvc-data_shop_data-db-0";
@@ -37,7 +38,8 @@ export class MoveSite {
     this.#prepare = prepare;
   }
 
-  static async start(lab: HostLab, distribution: Distribution): Promise<MoveSite> {
+  /** @param flags the values of k3s's `--kube-apiserver-arg` */
+  static async start(lab: HostLab, distribution: Distribution, flags: readonly string[] = []): Promise<MoveSite> {
     const folder = join(lab.lab.folder, "move");
     const images = await writeSharedFiles(folder, distribution === "k3s" ? traefikChart : undefined);
     const helm = join((await condaPrograms("kubernetes-helm")) ?? "", "helm");
@@ -48,10 +50,12 @@ export class MoveSite {
       await disk.write("/root/.ssh/authorized_keys", await readFile(join(folder, "key.pub"), "utf8"));
       await disk.write("/root/.ssh/config", "StrictHostKeyChecking accept-new\nLogLevel error\n");
     };
-    const site = new MoveSite(lab, await SourceCluster.start(lab, distribution, { packages, prepare }), prepare);
+    const site = new MoveSite(lab, await SourceCluster.start(lab, distribution, { packages, prepare }, flags), prepare);
     await site.#buildImages(images);
     await site.#installApplication();
-    await (distribution === "k3s" ? site.#installK3s("traefik" in images) : site.old.apply(objects.kubeadmObjects));
+    await (distribution === "k3s"
+      ? site.#installK3s("traefik" in images, flags)
+      : site.old.apply(objects.kubeadmObjects));
     return site;
   }
 
@@ -117,7 +121,7 @@ export class MoveSite {
     await this.awaitRows(old.host, "hello");
   }
 
-  async #installK3s(hasTraefik: boolean): Promise<void> {
+  async #installK3s(hasTraefik: boolean, flags: readonly string[]): Promise<void> {
     const { old } = this;
     const releases = [["shop", "shop", "web"], ...(hasTraefik ? [["traefik", "kube-system", "traefik"]] : [])];
     if (hasTraefik) {
@@ -127,6 +131,8 @@ export class MoveSite {
     await old.apply(objects.k3sDefinitions);
     await old.kubectl("wait", "crd", "--all", "--for=condition=Established");
     await old.kubectl("patch", "node/old", "--type=merge", "-p", JSON.stringify(objects.k3sNodePatch));
+    const nodeArguments = JSON.stringify(["server", ...flags.flatMap((flag) => ["--kube-apiserver-arg", flag])]);
+    await old.kubectl("annotate", "--overwrite", "node/old", `k3s.io/node-args=${nodeArguments}`);
     for (const [release = "", namespace = "", service = ""] of releases) {
       await old.apply([...objects.helmChartObjects(release, namespace), objects.serviceLb(namespace, service)]);
       const balanced = {

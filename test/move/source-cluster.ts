@@ -51,8 +51,13 @@ export class SourceCluster {
     this.kubeconfig = kubeconfig;
   }
 
-  /** Its node is named `old`, and its systemd unit after the distribution. */
-  static async start(lab: HostLab, distribution: Distribution, shape: HostShape): Promise<SourceCluster> {
+  /** Its node is named `old`, and its systemd unit after the distribution. @param flags more for its API server */
+  static async start(
+    lab: HostLab,
+    distribution: Distribution,
+    shape: HostShape,
+    flags: readonly string[],
+  ): Promise<SourceCluster> {
     const [kubernetes = "", etcd = ""] = [await kubernetesPrograms(), await condaPrograms("etcd")];
     const host = await lab.addHost("old", "192.0.2.5", {
       ...shape,
@@ -63,7 +68,10 @@ export class SourceCluster {
         await disk.share(addOnProgram("kine"), "/opt/bin/kine");
       },
     });
-    const files = { ...(await credentials(distribution, host.address)), ...unitFiles(distribution, host.address) };
+    const files = {
+      ...(await credentials(distribution, host.address)),
+      ...unitFiles(distribution, host.address, flags),
+    };
     for (const [path, content] of Object.entries(files)) await host.machine.disk.write(path, content, 0o700);
     await host.run(`systemctl daemon-reload; systemctl enable --now ${distribution}`);
     const cluster = new SourceCluster(host, layouts[distribution].kubeconfig);
@@ -132,7 +140,7 @@ current-context: default
   };
 }
 
-function unitFiles(distribution: Distribution, address: string): Record<string, string> {
+function unitFiles(distribution: Distribution, address: string, more: readonly string[]): Record<string, string> {
   const { pki, names, kubeconfig, ranges, store, flags } = layouts[distribution];
   const [bin, own] = ["/opt/kubernetes/bin", "/usr/lib/triarch/bin/node /usr/lib/triarch/dist"];
   const node = `--kubeconfig ${kubeconfig} --node-name old --node-ip ${address} --cluster-dns ${ranges.dns} --cluster-domain cluster.local`;
@@ -142,7 +150,7 @@ ${bin}/kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=$
   --service-cluster-ip-range=${ranges.services} --service-account-issuer=${issuer} --service-account-key-file=${pki}/${names.tokenKey} \\
   --service-account-signing-key-file=${pki}/${names.tokenKey} --client-ca-file=${pki}/${names.clientCa}.crt --tls-cert-file=${pki}/serving.crt \\
   --tls-private-key-file=${pki}/serving.key --kubelet-client-certificate=${pki}/client.crt --kubelet-client-key=${pki}/client.key \\
-  --kubelet-preferred-address-types=InternalIP ${flags} &
+  --kubelet-preferred-address-types=InternalIP ${flags} ${more.map((flag) => `--${flag}`).join(" ")} &
 for attempt in $(seq 240); do /opt/bin/kubectl --kubeconfig ${kubeconfig} get --raw /readyz && break; sleep 1; done
 ${bin}/kube-controller-manager --kubeconfig=${kubeconfig} --leader-elect=false --secure-port=0 --allocate-node-cidrs --cluster-cidr=${ranges.pods} \\
   --service-account-private-key-file=${pki}/${names.tokenKey} --root-ca-file=${pki}/${names.serverCa}.crt &
