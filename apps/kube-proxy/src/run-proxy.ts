@@ -59,6 +59,7 @@ export async function runProxy(given: ProxyFlags, component: Component): Promise
   const hostPorts = resources.use(new HostPortSource(component.platform, flags.host ? undefined : flags.stateDir));
   for (const family of flags.clusterCidr.map(familyOf)) {
     const ownership = await detectOwnership(family, flags.host);
+    await tunnel?.sealEarly({ family, ownership });
     const proxier = new Proxier({
       family,
       flags,

@@ -21,7 +21,7 @@ const chains = {
   clamp: "TRIARCH-SEAL-CLAMP",
 } as const;
 /** It exists while nothing is accepted in plain text. */
-const sealedMarker = "TRIARCH-SEALED";
+export const sealedMarker = "TRIARCH-SEALED";
 const tunnelRanges = { IPv4: "240.0.0.0/4", IPv6: "fd74:7269:6172:6368::/64" } as const;
 /** They quote the packet that caused them. Neighbor discovery is ICMPv6 too, and must pass. */
 const icmpErrors = {
@@ -42,6 +42,10 @@ interface Scope {
   readonly family: IpFamily;
   readonly facts: TunnelFacts;
   readonly cluster: string;
+}
+
+export function isSealChain(chain: string): boolean {
+  return [...Object.values(chains), sealedMarker].includes(chain);
 }
 
 /** They come before all others, which accept established connections. */

@@ -26,6 +26,7 @@ import {
 import type { ClusterView } from "../cluster-state.ts";
 import type { ProxyFlags } from "../flags.ts";
 import type { SyncLoop } from "../sync-loop.ts";
+import { type EarlySealOptions, sealEarly } from "./early-seal.ts";
 import { Handshakes } from "./handshakes.ts";
 import { hostsRef, membersOf, recordOf, type HostObject } from "./members.ts";
 import type { OwnKey } from "./own-key.ts";
@@ -83,6 +84,13 @@ export class Tunnel {
     const address = tunnelAddresses(place.address).IPv4;
     this.#mtus = new PathMtus({ component, address, port: flags.healthzPort, onChange: () => this.onDue() });
     this.loops = [key.loop, this.#handshakes.loop, this.#mtus.loop];
+  }
+
+  /** Drops plain text from the start, if the stored state says that all traffic is encrypted. */
+  sealEarly(scope: Pick<EarlySealOptions, "family" | "ownership">): Promise<void> {
+    const { flags, component, key } = this.#options;
+    const facts = { own: this.#own, carried: [], isSealed: key.plain === undefined };
+    return sealEarly(facts, { ...scope, flags, component });
   }
 
   /** Resolves when the Host objects have been listed. `view` must be synced before the first `plan`. */

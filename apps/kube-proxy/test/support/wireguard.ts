@@ -158,10 +158,46 @@ await t.test("a packet with a forged source reaches no pod", slow, async (t) => 
   t.match(await shell("a", "iptables -vS INPUT"), "--dport 4711 -c 0 0");
 });
 
+await t.test("nor does one after a reboot, while the API is unreachable", slow, async (t) => {
+  const toApi = (action: string) =>
+    runCommand("iptables", [action, "INPUT", "-s", hostIps.n1, "-p", "tcp", "-j", "DROP"], {
+      platform: systemPlatform,
+    });
+  await toApi("-I");
+  await kill(proxies.get("n1"));
+  await shell("n1", "iptables -F; iptables -X; ip6tables -F; ip6tables -X");
+  const forge = async () => {
+    await shell("outside", "conntrack -F 2>&1");
+    await outside.udp("10.244.1.2", 4711)();
+    return shell("a", "iptables -vS INPUT; iptables -Z");
+  };
+  t.match(await forge(), "--dport 4711 -c 1 ", "without rules, it arrives");
+  await restart("n1", "--wireguard");
+  await eventually(isSealed("n1"), "-N");
+  t.match(await forge(), "--dport 4711 -c 0 0");
+  t.notMatch(await shell("n1", "iptables -S"), "TRIARCH-FORWARD", "the other rules wait for the API");
+  await toApi("-D");
+  await eventually(() => shell("n1", "iptables -S TRIARCH-FORWARD").catch(String), "-N");
+  await awaitAllPaths();
+  t.match(
+    await shell("n1", "iptables -S FORWARD"),
+    /^-P .*\n-A FORWARD -j TRIARCH-SEAL-FORWARD\n/,
+    "the seal stays first",
+  );
+});
+
 await t.test("a new certificate brings a new key", slow, async (t) => {
-  const before = (await onHost("n3", "wg show triarch-wg public-key")).trim();
+  const keys = () =>
+    Promise.all(names.map(async (name) => (await onHost(name, "wg show triarch-wg public-key")).trim()));
+  const before = await keys();
   await writeFile(certificate, "second");
-  await eventually(async () => String((await onHost("n1", "wg show triarch-wg")).includes(before)), "false");
+  // All hosts share the file. A peer is absent while its key is replaced, which the next test would take for its removal.
+  await eventually(async () => {
+    const [now, shown] = [await keys(), await onHost("n1", "wg show triarch-wg")];
+    return String(
+      now.every((key) => !before.includes(key) && shown.includes(key)) && !before.some((key) => shown.includes(key)),
+    );
+  }, "true");
   await awaitAllPaths();
   t.equal(await a.echo()(), "echo");
 });
