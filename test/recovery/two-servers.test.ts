@@ -8,6 +8,7 @@ import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@t
 import { systemPlatform as platform } from "@triarch/platform";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
 
 const timeout = 330_000;
 const specOf = async (host: TestHost) => (await requireDataDirectory(host.dataDir, ["server"], { platform })).spec;
@@ -62,7 +63,9 @@ t.test("one of two voters survives", { timeout, skip: await needsKubectl() }, as
   await second.stop();
   await second.run("cp", "-a", "data", "image");
   const rebuild = { clusterId: before.clusterId, incarnation: { number: 9e12 + 2 } };
-  t.has(await restore(rebuilt), rebuild, "a survivor without a quorum does not prevent a rebuild");
+  // The survivor reports a quorum until it has noticed the loss, and a rejected restore changes nothing.
+  const restored = await until("the survivor to notice its loss", patienceMs, () => restore(rebuilt));
+  t.has(restored, rebuild, "a survivor without a quorum does not prevent a rebuild");
   await second.start("server");
   await first.kubectl("create", "configmap", "after-the-image");
   await second.stop();
