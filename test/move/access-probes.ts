@@ -15,7 +15,7 @@ const identities = {
   "a service account": `--oauth2-bearer $(cat ${shared}/token)`,
   "a user without a role": certificate("user"),
   "another node": certificate("node"),
-  "an administrator of another CA": certificate("stranger"),
+  "an administrator of another CA": certificate("other-ca"),
   "the administrator": certificate("admin"),
 };
 
@@ -56,7 +56,7 @@ export async function prepareProbes(old: SourceCluster): Promise<void> {
   await issue("user", clientCa, "user", "staff");
   await issue("node", clientCa, "system:node:other", "system:nodes");
   await issue("admin", clientCa, "admin", "system:masters");
-  await issue("stranger", await createCa({ commonName: "client", ...validity }), "admin", "system:masters");
+  await issue("other-ca", await createCa({ commonName: "client", ...validity }), "admin", "system:masters");
   await old.run(`kubectl -n shop create token default > ${shared}/token
     kubectl create clusterrolebinding left-over --clusterrole=cluster-admin --user=system:anonymous
     kubectl create namespace closed
