@@ -1,4 +1,4 @@
-// Finds files and exports that nothing uses. What a package exports through its `package.json` counts as used.
+// Finds files and exports that nothing uses, also those of a package's entry.
 import type { KnipConfig } from "knip";
 import { commandEntries, loaderEntry, pageEntries, programEntries } from "./tools/build/entries.ts";
 import { workspacePackages } from "./tools/lint/packages.js";
@@ -9,10 +9,10 @@ const bundled = [...Object.values({ ...programEntries, ...commandEntries }), ...
 const loadedByName = [
   "apps/kubelet/test/sessions/*.ts",
   "apps/kubelet/test/support/run-session.ts",
-  "libs/clients/component/test/sample-program.ts",
+  "libs/clients/client/test/component/sample-program.ts",
   "libs/kube/api/test/wide-lists.ts",
   "libs/kube/flow-control/test/hot-path.ts",
-  "libs/ops/host-plan/test/simulation/main.ts",
+  "libs/ops/plans/test/simulation/main.ts",
   "libs/store/etcd-server/test/failing-disk-process.ts",
 ];
 
@@ -22,6 +22,7 @@ const rootEntries = [
   "test/**/*.{test,long}.ts",
   "test/{power-loss,raft-interaction}/run.ts",
   "test/cluster/{churn-session,pod-api-client}.ts",
+  "test/cluster/streams/pod-program.ts",
   "test/compatibility/record.ts",
   "test/fuzz/targets/*.ts",
   "test/lab/tenants-program.ts",
@@ -30,9 +31,9 @@ const rootEntries = [
   "test/scenario/{isolated,simulated,test-file}.ts",
   "test/scheduler/hollow-node-group.ts",
   "test/simulation/worker.ts",
-  "test/support/master-child.ts",
+  "test/support/server-child.ts",
   "tools/reference/*.ts",
-  "tools/bench/{api/load-process,etcd/store-member,peers/bare-server,raft/raft-member}.ts",
+  "tools/bench/{etcd/store-member,peers/bare-server}.ts",
   "tools/lint/{effects,layers,import-order}.js",
   "tools/monitoring/panels.ts",
   "tools/package/check-traefik.ts",
@@ -46,6 +47,11 @@ function packageEntries(folder: string): string[] {
 
 export default {
   include: ["files", "exports", "types"],
+  ignoreIssues: {
+    // The platform calls a thread's `main` by name.
+    ...Object.fromEntries(bundled.map((path) => [path, ["exports" as const]])),
+    "**/*.generated.ts": ["types"],
+  },
   // A type that its own file uses is usually part of an exported signature.
   ignoreExportsUsedInFile: { interface: true, type: true },
   workspaces: {
@@ -53,7 +59,11 @@ export default {
     ...Object.fromEntries(
       workspacePackages(import.meta.dirname).map(({ folder }) => [
         folder,
-        { entry: packageEntries(folder), project: ["**/*.{ts,tsx,js}", "!**/*.d.ts"] },
+        {
+          entry: packageEntries(folder),
+          includeEntryExports: folder.startsWith("libs/"),
+          project: ["**/*.{ts,tsx,js}", "!**/*.d.ts"],
+        },
       ]),
     ),
   },

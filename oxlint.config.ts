@@ -8,20 +8,22 @@ const coreFolders = workspacePackages(import.meta.dirname)
 const simulatedFolders = [
   "apps/{apiserver,controller-manager,kubelet,node-guard,scheduler,triarch}",
   "libs/{clients,kube,ops,store,system}/*",
-  "libs/network/announcer",
-  "libs/node/{pod-logs,runtime-hollow,streaming}",
+  "libs/control/apiserver",
+  "libs/node/{cri,runtime-hollow,streaming}",
 ];
 /** These act on the real machine wherever they run, so no simulated scenario may reach them. */
 const unsimulatedFiles = [
   "apps/triarch/src/testing/**",
   "apps/kubelet/src/volumes/isolation/file-helper.ts",
   "libs/clients/client/src/credentials.ts",
-  "libs/kube/apiserver/src/tunnel/service-resolver.ts",
+  "libs/control/apiserver/src/tunnel/service-resolver.ts",
   "libs/kube/encryption/src/**",
   "libs/ops/{console,drill}/src/**",
   "libs/ops/supervisor/src/faults/*",
   "libs/ops/supervisor/src/processes/ps.ts",
-  "libs/system/{local-grpc,platform}/src/**",
+  "libs/node/cri/src/*.ts",
+  "libs/system/grpc/src/{server,socket-client}.ts",
+  "libs/system/platform/src/**",
   "libs/system/machine/src/{containerd,docker-engine,local-image,system-packages}.ts",
   "libs/system/telemetry/src/thread-memory.ts",
 ];
@@ -29,7 +31,6 @@ const unsimulatedFiles = [
 /** In each of these, a folder imports only the folders after it. */
 const folderOrders = {
   "libs/kube/api": [
-    "compat",
     "custom",
     "policies",
     "quota",
@@ -51,8 +52,8 @@ const folderOrders = {
     "schema",
     "generated",
   ],
-  "libs/ops/host-plan": ["compat", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
-  "libs/ops/backups": ["controller", "replay", "storage", "format", "catalog", "policy"],
+  "libs/ops/plans": ["pools", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
+  "libs/ops/backups": ["controller", "replay", "storage", "format", "catalog", "policy", "io"],
   "libs/ops/recovery": [
     "quorum",
     "restore",
@@ -84,10 +85,27 @@ const folderOrders = {
     "cluster",
   ],
   "libs/ops/console": ["server", "topics", "actions", "cluster"],
-  "libs/ops/supervisor": ["compat", "faults", "control", "lasting", "processes"],
-  "libs/ops/access": ["store", "admin", "api"],
-  "libs/ops/host-files": ["compat", "processes", "credentials", "topology", "specs", "settings"],
-  "libs/ops/host": ["compat", "run", "virtual-ip", "reconcile", "keys", "peers", "join", "machine"],
+  "libs/ops/supervisor": ["faults", "control", "lasting", "processes"],
+  "libs/ops/cluster-api": ["enrollment", "objects", "store", "admin", "api"],
+  "libs/ops/host-files": ["processes", "credentials", "topology", "specs", "settings"],
+  "libs/ops/host": [
+    "local",
+    "run",
+    "sites",
+    "port",
+    "installed",
+    "virtual-ip",
+    "reconcile",
+    "keys",
+    "peers",
+    "join",
+    "teardown",
+    "checks",
+    "systemd",
+    "network",
+    "machine",
+    "controllers",
+  ],
   "apps/kubelet": [
     "config",
     "server",
@@ -109,7 +127,6 @@ const folderOrders = {
 
 /** A request flows from transport through filters and handlers to the registry, and from there to storage. */
 const apiServerFolders = [
-  "compat",
   "kube-flags",
   "server",
   "configuration",
@@ -223,7 +240,7 @@ const overrides: OxlintOverride[] = [
       "no-restricted-properties": ["error", { object: "Math", property: "random", message: "pass an Rng in" }],
     },
   },
-  ...Object.entries({ ...folderOrders, "libs/kube/apiserver": apiServerFolders }).map(
+  ...Object.entries({ ...folderOrders, "libs/control/apiserver": apiServerFolders }).map(
     ([folder, order]): OxlintOverride => ({
       files: [`${folder}/src/**/*.ts`],
       rules: { "imports/folder-order": ["error", { root: `${import.meta.dirname}/${folder}/src`, order }] },
@@ -238,18 +255,17 @@ const overrides: OxlintOverride[] = [
   {
     // A thread's entry point needs no exception, because `runIfThread` passes it the platform.
     files: simulatedFolders.map((folder) => `${folder}/src/**/*.ts`),
-    excludeFiles: [...unsimulatedFiles, "apps/*/src/main.ts", "**/src/compat/*"],
+    excludeFiles: [...unsimulatedFiles, "apps/*/src/main.ts"],
     rules: { "effects/no-system-platform": "error" },
   },
   {
     files: ["{libs,apps}/**/src/**/*.ts"],
-    excludeFiles: ["**/src/compat/*"],
     rules: { "effects/no-default-platform": "error" },
   },
   {
     // The cluster controllers have their effects through ports, which `system/` implements.
-    files: ["libs/ops/cluster-controllers/src/**/*.ts"],
-    excludeFiles: ["libs/ops/cluster-controllers/src/system/*.ts"],
+    files: ["libs/ops/host/src/controllers/**/*.ts"],
+    excludeFiles: ["libs/ops/host/src/controllers/system/*.ts"],
     rules: {
       "no-restricted-imports": [
         "error",
@@ -264,32 +280,10 @@ const overrides: OxlintOverride[] = [
     rules: { "no-restricted-imports": ["error", { name: "@triarch/api", message: "use @triarch/apimachinery" }] },
   },
   {
-    files: ["libs/store/etcd-server/src/**/*.ts"],
-    excludeFiles: ["libs/store/etcd-server/src/{index.ts,internal.ts,compat/*.ts}"],
-    rules: {
-      "no-restricted-imports": [
-        "error",
-        {
-          patterns: [
-            {
-              group: ["@triarch/backups", "@triarch/backup-io", "**/compat/*"],
-              message: "the store does not depend on operations: use an extension (ADR 16)",
-            },
-          ],
-        },
-      ],
-    },
-  },
-  {
     files: ["{libs,apps}/**/src/**/*.ts"],
     // The protobuf codec is mutually recursive, like the messages that it encodes.
     excludeFiles: ["libs/kube/api/src/protobuf/{decoder,encoder,special-values}.ts"],
     rules: { "imports/no-runtime-cycle": "error" },
-  },
-  {
-    files: ["**/test/**/*.ts", "tools/**/*.ts", "libs/testing/**/*.ts"],
-    excludeFiles: ["test/compatibility/**"],
-    rules: { "layers/no-released-adapters": "error" },
   },
   {
     // tap schedules a `t.test(...)` itself; the promise it returns needs no await.
@@ -305,7 +299,7 @@ const overrides: OxlintOverride[] = [
   },
   {
     // Make functions from tables that are part of this program.
-    files: ["libs/store/etcd-proto/src/compile.ts", "libs/kube/api/src/structure/plain-reader.ts"],
+    files: ["libs/system/protobuf/src/compile.ts", "libs/kube/api/src/structure/plain-reader.ts"],
     rules: { "typescript/no-implied-eval": "off" },
   },
   {

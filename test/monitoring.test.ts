@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
 import { parse, stringify } from "yaml";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import dashboard from "../deploy/monitoring/dashboard.json" with { type: "json" };
 import { TestCluster, top } from "./support/cluster.ts";

@@ -79,7 +79,6 @@ const planted = {
   upward: ["libs/store/raft/src/planted-upward.ts", `export * from "@triarch/telemetry";\n`],
   area: ["libs/system/telemetry/src/planted-area.ts", `export * from "@triarch/raft";\n`],
   deep: ["libs/store/raft/src/planted-deep.ts", `export * from "@triarch/base/src/assert.ts";\n`],
-  released: ["libs/store/raft/src/planted-released.ts", `export * from "@triarch/telemetry";\n`],
   platform: [
     "libs/system/telemetry/src/planted-platform.ts",
     `import { systemPlatform } from "@triarch/platform";\n\nexport const osOf = (platform = systemPlatform) => platform.os;\n`,
@@ -127,7 +126,6 @@ t.test("violations of lint and layer rules fail the lint step", async (t) => {
   found("unawaited", "no-floating-promises");
   found("upward", "layer:core must not import layer:edge (@triarch/telemetry)");
   found("area", "area:system must not import area:store (@triarch/raft)");
-  found("released", `use "@triarch/telemetry/internal"`);
   found("platform", "no-system-platform");
   found("platform", "no-default-platform");
   found("deep", `deep import "@triarch/base/src/assert.ts"`);

@@ -31,7 +31,7 @@ export class AddOnCluster {
     this.cluster = cluster;
   }
 
-  /** Three masters and workers on Docker. No name outside the cluster resolves. */
+  /** Three servers and workers on Docker. No name outside the cluster resolves. */
   static async start(t: Test, workers: number): Promise<AddOnCluster> {
     const cluster = await TestCluster.create({ runtime: "docker", basePort: 22_400, workers });
     const started = new AddOnCluster(cluster);

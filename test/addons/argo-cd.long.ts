@@ -2,8 +2,8 @@
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { networks } from "@triarch/host-files/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { networks } from "@triarch/host-files";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { condaPrograms } from "@triarch/test-support";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";

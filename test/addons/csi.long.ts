@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import type { CSINode, Node, PersistentVolumeClaim, Pod, VolumeAttachment } from "@triarch/apimachinery";
-import { mountsBelow, runCommand } from "@triarch/machine/internal";
+import { mountsBelow, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";

@@ -1,18 +1,17 @@
 // Flannel's VXLAN network on three servers, from its own manifest, through a failover and a restore.
-import { mkdtemp, readFile, realpath, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import type { Test } from "tap";
-import { localImage, localPauseImage, runCommand, withBusyboxArchive } from "@triarch/machine/internal";
+import { LightLab, type Runtime } from "@triarch/lab";
+import { localImage, localPauseImage, runCommand, withBusyboxArchive } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { Lab, needsLab } from "../hosts/lab.ts";
+import { hostOn } from "../hosts/light-host.ts";
 import { formCluster, healthy } from "../hosts/servers.ts";
 import type { TestHost } from "../hosts/test-host.ts";
-import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
+import { needs, needsContainers, needsKubectl, needsNamespaces } from "../support/requirements.ts";
 import { assertDrillPassed, eventually } from "./add-on-cluster.ts";
 import { printDiagnostics } from "./diagnostics.ts";
 import { addOnProgram, imageFromBinaries, imagesIn, needsAddOns, removeImages, type ImageContent } from "./images.ts";
-import { Machines, type Runtime } from "./machines.ts";
 import { networkWorkload, webhookImage, webhookImageContent } from "./network-workload.ts";
 
 const hostFlags = [
@@ -24,7 +23,7 @@ const hostFlags = [
 
 export async function needsFlannel(): Promise<string | false> {
   const programs = needsAddOns("flanneld", "flannel-install-conf", "flannel-cni-plugin", "flannel.yaml");
-  return programs || needs(needsLab(), needsContainers(), needsKubectl());
+  return programs || needs(needsNamespaces(), needsContainers(), needsKubectl());
 }
 
 export async function testFlannel(t: Test, runtime: Runtime): Promise<void> {
@@ -67,25 +66,26 @@ export async function testFlannel(t: Test, runtime: Runtime): Promise<void> {
 }
 
 async function startServers(t: Test, runtime: Runtime): Promise<readonly [TestHost, TestHost, TestHost]> {
-  const lab = new Lab();
-  const machines = new Machines(lab, runtime);
-  const folder = await mkdtemp(join(tmpdir(), "triarch-flannel-"));
-  t.teardown(async () => {
-    await machines.destroy();
-    await rm(folder, { recursive: true });
-  });
-  await lab.addRouter();
-  const archive = await saveImages(join(folder, "images.tar"));
+  const lab = await LightLab.create();
+  t.teardown(() => lab.destroy());
+  const archive = await saveImages(join(lab.folder, "images.tar"));
   const busybox = { [localImage]: {}, [localPauseImage]: { Cmd: ["sleep", "2147483647"] } };
   const servers = await withBusyboxArchive(busybox, async (base) => {
-    const add = (index: number) => machines.add(`s${index}`, `192.0.2.1${index}`, [base, archive]);
+    const add = async (index: number) =>
+      hostOn(
+        await lab.addMachine({ name: `s${index}`, address: `192.0.2.1${index}`, runtime, images: [base, archive] }),
+      );
     return [await add(1), await add(2), await add(3)] as const;
   });
   // Tear-downs run in reverse order.
   t.teardown(async () => {
     if (!t.passing()) await printDiagnostics((...args) => servers[0].kubectl(...args));
   });
-  await formCluster(servers, () => [...hostFlags, `--runtime=${runtime}`], "--pod-routing=none");
+  await formCluster(
+    servers,
+    () => [...hostFlags, `--runtime=${runtime === "docker" ? "docker" : "cri"}`],
+    "--pod-routing=none",
+  );
   return servers;
 }
 

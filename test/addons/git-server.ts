@@ -5,7 +5,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 export interface GitServer {

@@ -1,5 +1,5 @@
 // The CSI hostpath driver with its sidecars: local images, and manifests with the paths that every driver's have.
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { addOnProgram, imageFromBinaries, needsAddOns } from "./images.ts";
 

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { dockerClient, ensureLocalImage, localImage, runCommand, tryCommand } from "@triarch/machine/internal";
+import { dockerClient, ensureLocalImage, localImage, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { programsFolder } from "@triarch/test-support";
 

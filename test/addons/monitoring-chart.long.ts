@@ -1,20 +1,18 @@
 // The chart kube-prometheus-stack and its operator on installed servers, with deploy/monitoring/values.yaml.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { localImage, localPauseImage, withBusyboxArchive } from "@triarch/machine/internal";
-import { Lab, needsLab } from "../hosts/lab.ts";
+import { LightLab } from "@triarch/lab";
+import { localImage, localPauseImage, withBusyboxArchive } from "@triarch/machine";
+import { hostOn } from "../hosts/light-host.ts";
 import { formCluster } from "../hosts/servers.ts";
 import type { TestHost } from "../hosts/test-host.ts";
-import { needs, needsContainers, needsHelm, needsKubectl } from "../support/requirements.ts";
+import { needs, needsContainers, needsHelm, needsKubectl, needsNamespaces } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { addOnTimeoutMs } from "./add-on-cluster.ts";
 import { printDiagnostics } from "./diagnostics.ts";
 import { needsAddOns } from "./images.ts";
-import { Machines } from "./machines.ts";
 import {
   alertmanagerProgram,
   chartArchive,
@@ -60,7 +58,7 @@ const skip =
   needsAddOns(chartArchive, ...chartPrograms) ||
   (!existsSync(alertmanagerProgram) && "needs the Debian package prometheus-alertmanager") ||
   needsHelm("4") ||
-  (await needs(needsLab(), needsContainers(), needsKubectl()));
+  (await needs(needsNamespaces(), needsContainers(), needsKubectl()));
 
 /** The start itself can make an alert pending for the five minutes of its rate. */
 const eventually = <T>(what: string, look: () => Promise<T | undefined>) => until(what, 480_000, look, 5_000);
@@ -115,19 +113,21 @@ t.test("kube-prometheus-stack", { skip, timeout: addOnTimeoutMs }, async (t) => 
 });
 
 async function startServers(t: Test): Promise<TestHost> {
-  const lab = new Lab();
-  const machines = new Machines(lab, "docker");
-  const folder = await mkdtemp(join(tmpdir(), "triarch-chart-"));
-  t.teardown(async () => {
-    await machines.destroy();
-    await rm(folder, { recursive: true });
-  });
-  await lab.addRouter();
-  const archive = join(folder, "images.tar");
+  const lab = await LightLab.create();
+  t.teardown(() => lab.destroy());
+  const archive = join(lab.folder, "images.tar");
   await saveChartImages(archive, prometheus ?? "");
   const busybox = { [localImage]: {}, [localPauseImage]: { Cmd: ["sleep", "2147483647"] } };
   const servers = await withBusyboxArchive(busybox, async (base) => {
-    const add = (index: number) => machines.add(`s${index}`, `192.0.2.1${index}`, [base, archive]);
+    const add = async (index: number) =>
+      hostOn(
+        await lab.addMachine({
+          name: `s${index}`,
+          address: `192.0.2.1${index}`,
+          runtime: "docker",
+          images: [base, archive],
+        }),
+      );
     const hosts: [TestHost, ...TestHost[]] = [await add(1)];
     while (hosts.length < serverCount) hosts.push(await add(hosts.length + 1));
     return hosts;

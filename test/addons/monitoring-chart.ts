@@ -1,8 +1,8 @@
 // The images and the installation of the chart kube-prometheus-stack, for hosts without a registry.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { runCommand } from "@triarch/machine";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { findHelm } from "../../tools/test/client-programs.ts";
 import type { TestHost } from "../hosts/test-host.ts";

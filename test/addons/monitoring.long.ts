@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import t from "tap";
 import { Agent, request } from "undici";
-import { clusterPaths } from "@triarch/host-files/internal";
+import { clusterPaths } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { kubernetesDashboards } from "../../tools/monitoring/kube-prometheus.ts";
 import { coverageReport, evaluatePanels, shareWithData } from "../../tools/monitoring/panel-coverage.ts";
 import { Prometheus } from "../../tools/monitoring/prometheus.ts";

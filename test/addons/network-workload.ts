@@ -2,7 +2,7 @@
 // webhook that rejects every ResourceQuota.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import type { ImageContent } from "./images.ts";
 
 export const webhookImage = "triarch/node:local";

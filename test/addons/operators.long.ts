@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { Lease } from "@triarch/apimachinery";
 import type { DrillReport } from "@triarch/drill";
-import { networks } from "@triarch/host-files/internal";
+import { networks } from "@triarch/host-files";
 import { condaPrograms } from "@triarch/test-support";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
@@ -15,7 +15,7 @@ import { installPrometheus, prometheusImage, prometheusProgram } from "./prometh
 import { eventually, Shop } from "./shop.ts";
 
 const timeout = 1_200_000;
-/** Longer than the operators' default renew deadline of 10 s, so that one which stays with the hung master exits. */
+/** Longer than the operators' default renew deadline of 10 s, so that one which stays with the hung server exits. */
 const hangHold = "20s";
 const leaseNames = [/cnpg\.io/, /cert-manager-controller/, /cert-manager-cainjector/, /source-controller/, /kustomize/];
 

@@ -1,6 +1,6 @@
 // Clients that record each operation with its call time, response and return time.
 import { utf8, utf8Text, type Rng } from "@triarch/base";
-import { GrpcError, grpcCodes } from "@triarch/etcd-grpc/internal";
+import { GrpcError, grpcCodes } from "@triarch/etcd-grpc";
 import { CompareTarget, type KeyValue } from "@triarch/etcd-proto";
 import type { KeyInput, KeyOperation, KeyOutput } from "@triarch/linearizability";
 import { rpcs, type EtcdConnection } from "../support/etcd/rpc.ts";

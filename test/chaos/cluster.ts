@@ -1,10 +1,10 @@
 // Three real store members, each in its own process with client and peer TLS, and the operations that disturb them.
 import { mkdir, rm, unlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
+import { runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 import { spawnUntilReady, temporaryFolder, type Served } from "../support/etcd/child.ts";
 import type { MemberConfig } from "../support/etcd/member-process.ts";
 import { EtcdConnection, rpcs, type ConnectionOptions } from "../support/etcd/rpc.ts";

@@ -5,7 +5,7 @@
 //   m1      10.211.N.1   ── veth ──┤ bridge in namespace NAME-hub
 //   m2 ...                       ──┘
 import { existsSync } from "node:fs";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 /** Concurrent runs get separate subnets. */

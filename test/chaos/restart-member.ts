@@ -6,11 +6,11 @@
 import { writeSync } from "node:fs";
 import { Level } from "level";
 import { seededRng, utf8 } from "@triarch/base";
-import { type EtcdServer } from "@triarch/etcd-server/internal";
+import { type EtcdServer } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { startRaftNode, type RaftNode, type RaftNodeOptions } from "@triarch/raft-node/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { nodeWalDisk, type WalDisk, type WalFile } from "@triarch/wal/internal";
+import { startRaftNode, type RaftNode, type RaftNodeOptions } from "@triarch/raft-node";
+import { silentLogger } from "@triarch/telemetry";
+import { nodeWalDisk, type WalDisk, type WalFile } from "@triarch/wal";
 import { startStore } from "../../libs/store/etcd-server/test/start-store.ts";
 
 export const crashPoints = [

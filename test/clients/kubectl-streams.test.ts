@@ -11,13 +11,13 @@ import { Exec, KubeConfig, PortForward, type V1Status } from "@kubernetes/client
 import t from "tap";
 import { request } from "undici";
 import { assertDefined } from "@triarch/base";
-import { renderKubeconfig } from "@triarch/client/internal";
-import { kubeletCredentials, startStandInKubelet } from "../../libs/kube/apiserver/test/support/stand-in-kubelet.ts";
-import { pod, startTestServer, testCa, token } from "../../libs/kube/apiserver/test/support/test-server.ts";
+import { renderKubeconfig } from "@triarch/client";
+import { kubeletCredentials, startStandInKubelet } from "../../libs/control/apiserver/test/support/stand-in-kubelet.ts";
+import { pod, startTestServer, testCa, token } from "../../libs/control/apiserver/test/support/test-server.ts";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { top } from "../support/cluster.ts";
 import { runProgram, startProgram } from "../support/command.ts";
-import { hasCommand, type CommandOptions } from "@triarch/machine/internal";
+import { hasCommand, type CommandOptions } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const kubelet = await startStandInKubelet();

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs } from "@triarch/client/internal";
+import { kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestCluster } from "../support/cluster.ts";
 

@@ -9,17 +9,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import {
-  commandPath,
-  dockerClient,
-  dockerVersion,
-  mountsBelow,
-  removeMountedTree,
-  runCommand,
-} from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { commandPath, dockerClient, dockerVersion, mountsBelow, removeMountedTree, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { idle, namespace, podsOn } from "../../apps/kubelet/test/support/pods.ts";
 import { isReady, startTestNode } from "../../apps/kubelet/test/support/test-node.ts";
 

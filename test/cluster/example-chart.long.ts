@@ -1,4 +1,4 @@
-// examples/guestbook on containers: it installs, serves throughout the master drills, and keeps its data across a restart.
+// examples/guestbook on containers: it installs, serves throughout the server drills, and keeps its data across a restart.
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";

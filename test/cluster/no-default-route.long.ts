@@ -1,6 +1,6 @@
 // A cluster with containers on a host that has only a loopback interface, here a new network namespace.
 import t from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
 
 const [host, caFile = ""] = process.argv.slice(2);
-/** With three masters, all but one run in 60,000 has a connection to each. */
+/** With three servers, all but one run in 60,000 has a connection to each. */
 const connectionCount = 30;
 const silenceMs = 10_000;
 const resetsArriveMs = 5_000;

@@ -1,9 +1,9 @@
-// A pod's connections to a hung master are reset, and the others are left alone.
+// A pod's connections to a hung server are reset, and the others are left alone.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import t from "tap";
-import { localImage, runCommand } from "@triarch/machine/internal";
+import { localImage, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestCluster } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
@@ -11,7 +11,7 @@ import { until } from "../support/until.ts";
 
 const skip = await needs(needsContainers(), needsKubectl());
 
-await t.test("a pod leaves a hung master", { skip, timeout: 600_000 }, async (t) => {
+await t.test("a pod leaves a hung server", { skip, timeout: 600_000 }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "docker", basePort: 22_600, workers: 1 });
   t.teardown(() => cluster.destroy());
   await cluster.up(["--no-example"]);
@@ -35,14 +35,14 @@ await t.test("a pod leaves a hung master", { skip, timeout: 600_000 }, async (t)
   process.kill(leader.pid, "SIGSTOP");
   try {
     const isForgotten = async () => (await cluster.readText("logs/w1-proxy.log")).includes("deleted the conn", logged);
-    await until("kube-proxy gives the master up", 60_000, async () => (await isForgotten()) || undefined);
+    await until("kube-proxy gives the server up", 60_000, async () => (await isForgotten()) || undefined);
     client.stdin.write("\n");
     const { responded, reset, resetWhileIdle, silent } = JSON.parse(String((await lines.next()).value)) as Record<
       string,
       number
     >;
     t.equal(silent, 0, "no connection hangs");
-    t.not(reset, 0, "those to the hung master are reset");
+    t.not(reset, 0, "those to the hung server are reset");
     t.equal(resetWhileIdle, reset, "although they send nothing, like a watch");
     t.not(responded, 0, "the others keep working");
   } finally {

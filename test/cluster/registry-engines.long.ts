@@ -6,7 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import t, { type Test } from "tap";
 import { assertDefined } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import { localImage, privateEndpoint, startContainerd, stopContainerd } from "@triarch/machine/internal";
+import { localImage, privateEndpoint, startContainerd, stopContainerd } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { createCriRuntime, criVersion } from "@triarch/runtime-cri";
 import { createDockerRuntime } from "@triarch/runtime-docker";

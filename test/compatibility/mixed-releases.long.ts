@@ -4,7 +4,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { findRollbackObstacles } from "../../libs/ops/admin/src/lifecycle/rollback-check.ts";
 import { buildRelease } from "../lab/packages.ts";
-import { ThreeMasters } from "../support/three-masters.ts";
+import { ThreeServers } from "../support/three-servers.ts";
 import { until } from "../support/until.ts";
 
 const timeout = 1_200_000;
@@ -69,11 +69,11 @@ const writes: readonly (readonly [what: string, path: string, body: object, quer
 
 t.setTimeout(timeout);
 t.test("an upgrade from 0.5.0 and the way back", { timeout }, async (t) => {
-  const masters = await ThreeMasters.start(t, released);
+  const apiServers = await ThreeServers.start(t, released);
   const call = async (i: number, method: string, path: string, body?: object, headers = {}) => {
-    const response = await fetch(`${masters.access.servers[i]}${path}`, {
+    const response = await fetch(`${apiServers.access.servers[i]}${path}`, {
       method,
-      headers: { authorization: `Bearer ${masters.access.token}`, "content-type": "application/json", ...headers },
+      headers: { authorization: `Bearer ${apiServers.access.token}`, "content-type": "application/json", ...headers },
       ...(body && { body: JSON.stringify(body) }),
     });
     const text = await response.text();
@@ -84,8 +84,8 @@ t.test("an upgrade from 0.5.0 and the way back", { timeout }, async (t) => {
     for (const i of servers) await until(`1.${minor} at m${i + 1}`, 20_000, () => serves(i));
   };
   const restart = async (i: number, checkout?: string): Promise<void> => {
-    await masters.stop(i);
-    await masters.start(i, checkout);
+    await apiServers.stop(i);
+    await apiServers.start(i, checkout);
   };
   const expectSameApi = async (t: Test, upgraded: number, old: number): Promise<void> => {
     const compare = async (what: string, view: (i: number) => Promise<unknown>) =>
@@ -123,16 +123,16 @@ t.test("an upgrade from 0.5.0 and the way back", { timeout }, async (t) => {
   await restart(0);
   await t.test("one server is upgraded", (t) => expectSameApi(t, 0, 2));
   await restart(1);
-  await masters.stop(2);
+  await apiServers.stop(2);
   await restart(0);
   t.match((await call(0, "GET", "/debug/release")).body, { served: "1.36", awaited: ["m3"] }, "silence is no evidence");
-  await masters.start(2);
+  await apiServers.start(2);
   await awaitMinor("37", [0, 1, 2]);
 
-  await masters.stop(2);
+  await apiServers.stop(2);
   await restart(0);
   t.equal((await call(0, "GET", "/version")).body.minor, "37", "a server's absence changes nothing");
-  await masters.start(2);
+  await apiServers.start(2);
 
   // What this version's components write by themselves.
   const merge = { "content-type": "application/merge-patch+json" };
@@ -153,9 +153,11 @@ t.test("an upgrade from 0.5.0 and the way back", { timeout }, async (t) => {
     if (status) t.match((await call(0, "PATCH", `${path}/own/status`, { status }, merge)).body, { status });
   }
   await using stack = new AsyncDisposableStack();
-  const client = stack.adopt(masters.client("test"), (opened) => opened.close());
+  const client = stack.adopt(apiServers.client("test"), (opened) => opened.close());
   const obstacles = async () =>
-    (await findRollbackObstacles(client)).obstacles.map(({ kind, name }) => `${kind} ${name}`);
+    (await findRollbackObstacles(client, { triarch: "0.5.0", kubernetes: "1.36" })).obstacles.map(
+      ({ kind, name }) => `${kind} ${name}`,
+    );
   t.strictSame(await obstacles(), [], "the components' own writes do not stand in the way");
   t.match((await call(1, "POST", podsPath, withBundle)).text, "clusterTrustBundle");
   t.equal((await call(2, "POST", autoscalersPath, autoscaler("zero", 0))).status, 201);

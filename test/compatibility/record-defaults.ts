@@ -4,6 +4,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { unsavedBytesMin } from "../../libs/store/etcd-server/src/saved-index/index-saver.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
@@ -27,7 +28,7 @@ export async function recordDefaults(checkout: string, out: string): Promise<voi
     await server.stop();
     const stored = ["host.json", "server-keys.json", "store", "snapshots", "pki/keyring.json", "pki/ledger.json"];
     const content = ["-C", server.dataDir, ...stored, "-C", server.folder, "recovery.key"];
-    await runCommand("tar", ["-czf", join(out, "defaults.tar.gz"), "--exclude=LOG*", ...content]);
+    await runCommand("tar", ["-czf", join(out, "defaults.tar.gz"), "--exclude=LOG*", ...content], { platform: systemPlatform });
   } finally {
     await server.destroy();
   }

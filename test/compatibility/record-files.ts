@@ -77,12 +77,12 @@ export async function recordFiles(checkout: string, out: string): Promise<void> 
   progress.save(compactionProgress);
   await progress.close();
 
-  const { startStore } = await load<typeof etcdServer>("libs/**/etcd-server/src/index.ts");
+  const { startStoreMember } = await load<typeof etcdServer>("libs/**/etcd-server/src/index.ts");
   const peer = createServer().listen(18_790, "127.0.68.2");
   const connection = once(peer, "connection") as Promise<[Socket]>;
   const listenPeer = { host: "127.0.68.1", port: 18_790 };
   const dataDir = join(folder, "m1");
-  const store = await startStore({ ...peerCluster, name: "m1", dataDir, listenPeer, logger, onFatal: console.error });
+  const store = await startStoreMember(systemPlatform, { ...peerCluster, name: "m1", dataDir, listenPeer, logger, onFatal: console.error });
   const [socket] = await connection;
   const [hello] = (await once(socket, "data")) as [Buffer];
   writeFileSync(join(out, "peer-hello.bin"), hello);

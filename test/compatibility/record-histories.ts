@@ -3,6 +3,7 @@
 import { copyFileSync, globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { until } from "../support/until.ts";
@@ -52,7 +53,7 @@ export async function recordHistories(checkout: string, out: string): Promise<vo
 
     const stored = ["host.json", "store", "snapshots", "pki/keyring.json", "pki/ledger.json"];
     const content = ["-C", server.dataDir, ...stored, "-C", server.folder, "recovery.key"];
-    await runCommand("tar", ["-czf", join(out, "histories.tar.gz"), "--exclude=LOG*", ...content]);
+    await runCommand("tar", ["-czf", join(out, "histories.tar.gz"), "--exclude=LOG*", ...content], { platform: systemPlatform });
   } finally {
     await server.destroy();
   }

@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestHost } from "../hosts/test-host.ts";
 import { agentShape, encryptionConfiguration, secretValue, serverShape } from "./host-fixture.ts";
@@ -51,7 +52,7 @@ export async function recordHosts(checkout: string, out: string): Promise<Surfac
     await interruptRestore(server, program);
     keep(server, "interrupted", ["host.json", "store", ".restore"]);
     mkdirSync(out, { recursive: true });
-    await runCommand("tar", ["-czf", join(out, "hosts.tar.gz"), "--exclude=LOG*", "-C", folder, "."]);
+    await runCommand("tar", ["-czf", join(out, "hosts.tar.gz"), "--exclude=LOG*", "-C", folder, "."], { platform: systemPlatform });
     return json;
   } finally {
     await Promise.all([server.destroy(), agent.destroy()]);

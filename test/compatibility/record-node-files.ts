@@ -3,12 +3,12 @@
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { StoreClient } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
 import type * as claimRecords from "../../apps/kubelet/src/devices/claims/claim-records.ts";
 import type * as credentialFile from "../../apps/kubelet/src/volumes/certificates/credential-file.ts";
 import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
-import type * as releaseRecord from "../../libs/kube/apiserver/src/served-release/release-record.ts";
+import type * as releaseRecord from "../../libs/control/apiserver/src/served-release/release-record.ts";
 import type * as hostPortList from "../../libs/network/cni/src/host-port-list.ts";
 import type * as tunnelFiles from "../../libs/network/wireguard/src/files.ts";
 import type * as pack from "../../libs/system/registries/src/file/pack.ts";

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { runCommand } from "@triarch/machine";
+import { systemPlatform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { recordDefaults } from "./record-defaults.ts";
 import { recordFiles } from "./record-files.ts";
@@ -27,11 +28,11 @@ import {
 const [checkout = "", out = ""] = process.argv.slice(2).map((path) => resolve(path));
 const folder = mkdtempSync(join(tmpdir(), "triarch-record-"));
 const dataDir = join(folder, "data");
-const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
+const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000, platform: systemPlatform });
 const triarch: Run = (args) => node([triarchProgram(checkout), ...args]);
 const onCluster = (line: string) => triarch([...line.split(" "), "--data-dir", dataDir]);
 const kubectl = (line: string) =>
-  runCommand("kubectl", ["--kubeconfig", join(dataDir, "kubeconfig"), ...line.split(" ")]);
+  runCommand("kubectl", ["--kubeconfig", join(dataDir, "kubeconfig"), ...line.split(" ")], { platform: systemPlatform });
 
 async function commandFlags(command: readonly string[]): Promise<Surface> {
   const help = await triarch([...command, "--help"]);
@@ -78,7 +79,7 @@ try {
   const sealed = await sealedSnapshot();
   await onCluster("down");
   const stored = ["snapshot.db", sealed, "data/cluster.json", "data/m1", "data/m2", "data/m3"];
-  await runCommand("tar", ["-czf", join(out, "stored.tar.gz"), "--exclude=LOG*", "-C", folder, ...stored]);
+  await runCommand("tar", ["-czf", join(out, "stored.tar.gz"), "--exclude=LOG*", "-C", folder, ...stored], { platform: systemPlatform });
   await onCluster("up --detach");
   const json = {
     ...(await jsonFields(triarch, dataDir, join(folder, "snapshot.db"))),

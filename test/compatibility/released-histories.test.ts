@@ -4,12 +4,12 @@ import { cp, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { directoryStateOf, type PersistentVolume } from "@triarch/apimachinery";
-import { readAbandonedMark } from "@triarch/etcd-server/internal";
+import { readAbandonedMark } from "@triarch/etcd-server";
 import { parseGuardMemory } from "@triarch/failover";
 import { clusterPaths } from "@triarch/host-files";
 import { runCommand } from "@triarch/machine";
-import { bootIdOf } from "@triarch/machine/internal";
-import { systemPlatform as platform } from "@triarch/platform";
+import { bootIdOf } from "@triarch/machine";
+import { systemPlatform as platform, systemPlatform } from "@triarch/platform";
 import { parseHistoryFileName } from "../../libs/ops/backups/src/catalog/history-names.ts";
 import { parseSegmentName } from "../../libs/ops/backups/src/catalog/names.ts";
 import { readLastingRecord } from "../../libs/ops/supervisor/src/lasting/lasting-record.ts";
@@ -49,7 +49,7 @@ for (const version of ["0.5.0", "0.6.0"]) {
       const server = await TestHost.create(serverShape);
       t.teardown(() => server.destroy());
       await mkdir(server.dataDir, { mode: 0o700 });
-      await runCommand("tar", ["-xzf", fixture("histories.tar.gz"), "-C", server.dataDir]);
+      await runCommand("tar", ["-xzf", fixture("histories.tar.gz"), "-C", server.dataDir], { platform: systemPlatform });
       const backups = join(server.folder, "old");
       await cp(join(server.dataDir, "snapshots"), backups, { recursive: true });
 

@@ -5,16 +5,16 @@ import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { finishReplacement } from "@triarch/backup";
+import { finishReplacement } from "@triarch/backups";
 import type { NodeRuntime } from "@triarch/cri";
-import { startStore } from "@triarch/etcd-server";
+import { startStoreMember } from "@triarch/etcd-server";
 import { runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { silentLogger as logger } from "@triarch/telemetry";
 import { PulledImages } from "../../apps/kubelet/src/images/pulled-images.ts";
 import { readCheckpoints } from "../../apps/kubelet/src/pods/checkpoint.ts";
 import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
-import { readEnrolledKeys } from "../../libs/ops/enrollment/src/enrolled-keys.ts";
+import { readEnrolledKeys } from "../../libs/ops/cluster-api/src/enrollment/enrolled-keys.ts";
 import { CompactionProgressFile } from "../../libs/store/etcd-server/src/server/compaction-progress.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
@@ -65,7 +65,7 @@ for (const [version, released] of Object.entries({
   t.test(`${version}: the peer handshake`, async (t) => {
     const listenPeer = { host: "127.0.68.2", port: 18_790 };
     const options = { ...peerCluster, name: "m2", dataDir: t.testdir(), listenPeer, logger };
-    const store = await startStore({ ...options, onFatal: (error) => t.error(error) });
+    const store = await startStoreMember(systemPlatform, { ...options, onFatal: (error) => t.error(error) });
     const socket = connect(listenPeer);
     socket.write(await readFile(fixture("peer-hello.bin")));
     t.match(String(await once(socket, "data")), '"refusal":""');
@@ -79,7 +79,7 @@ for (const [version, released] of Object.entries({
     t.teardown(() => Promise.all([server.destroy(), agent.destroy()]));
     const recorded = join(server.folder, "recorded");
     await mkdir(recorded);
-    await runCommand("tar", ["-xzf", fixture("hosts.tar.gz"), "-C", recorded]);
+    await runCommand("tar", ["-xzf", fixture("hosts.tar.gz"), "-C", recorded], { platform: systemPlatform });
     await writeFile(join(server.folder, "encryption.json"), encryptionConfiguration);
     const keyFlag = "--encryption-provider-config=encryption.json";
     const storedValue = async () => {
@@ -107,7 +107,7 @@ for (const [version, released] of Object.entries({
     await agent.stop();
 
     await replaceServer("interrupted");
-    t.equal(await finishReplacement(server.dataDir), true);
+    t.equal(await finishReplacement(server.dataDir, { platform: systemPlatform }), true);
     await server.start("server", keyFlag);
     t.equal(await storedValue(), secretValue, "the restore journal");
 
@@ -123,7 +123,9 @@ t.test("0.3.0: keyring, ledger and segments, and a recovery key for them", { tim
   const server = await TestHost.create(serverShape);
   t.teardown(() => server.destroy());
   await mkdir(server.dataDir, { mode: 0o700 });
-  await runCommand("tar", ["-xzf", join(import.meta.dirname, "fixtures/0.3.0/defaults.tar.gz"), "-C", server.dataDir]);
+  await runCommand("tar", ["-xzf", join(import.meta.dirname, "fixtures/0.3.0/defaults.tar.gz"), "-C", server.dataDir], {
+    platform: systemPlatform,
+  });
   const [backups, old] = [join(server.dataDir, "snapshots"), join(server.folder, "old")];
   await cp(backups, old, { recursive: true });
   await server.start("server");
@@ -151,12 +153,11 @@ for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
     const server = await TestHost.create(serverShape);
     t.teardown(() => server.destroy());
     await mkdir(server.dataDir, { mode: 0o700 });
-    await runCommand("tar", [
-      "-xzf",
-      join(import.meta.dirname, "fixtures", version, "defaults.tar.gz"),
-      "-C",
-      server.dataDir,
-    ]);
+    await runCommand(
+      "tar",
+      ["-xzf", join(import.meta.dirname, "fixtures", version, "defaults.tar.gz"), "-C", server.dataDir],
+      { platform: systemPlatform },
+    );
     const encoded = Buffer.from(secretValue).toString("base64");
     const get = ["secret", "kept", "--latest", "--key-file=data/recovery.key", "-o", "json"];
     await cp(join(server.dataDir, "snapshots"), join(server.folder, "old"), { recursive: true });

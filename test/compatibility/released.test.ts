@@ -1,4 +1,4 @@
-// What each release exported, accepted and printed is still there, and what its local cluster stored still opens.
+// What each release accepted and printed is still there, and what its local cluster stored still opens.
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Command } from "commander";
@@ -6,7 +6,8 @@ import t from "tap";
 import { assertDefined } from "@triarch/base";
 import { salvageMember } from "@triarch/etcd-server";
 import { runCommand } from "@triarch/machine";
-import { buildProgram } from "../../apps/triarch/src/compat/platform.ts";
+import { systemPlatform } from "@triarch/platform";
+import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { TestCluster, top } from "../support/cluster.ts";
 import { needsKubectl } from "../support/requirements.ts";
@@ -16,19 +17,9 @@ import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import fourth from "./fixtures/0.4.0/surface.json" with { type: "json" };
 import fifth from "./fixtures/0.5.0/surface.json" with { type: "json" };
 import sixth from "./fixtures/0.6.0/surface.json" with { type: "json" };
-import {
-  disruptiveJsonFields,
-  fixtureBasePort,
-  fixtureKey,
-  flagsOf,
-  jsonFields,
-  missingFrom,
-  packageExports,
-  type Run,
-  type Surface,
-} from "./surface.ts";
+import { disruptiveJsonFields, fixtureBasePort, fixtureKey, flagsOf, jsonFields, missingFrom, type Run, type Surface } from "./surface.ts";
 
-/** Each has only the flags and exports that it added to the earlier ones. */
+/** Each has only the flags that it added to the earlier ones. */
 const releases = Object.entries({
   "0.1.0": first,
   "0.2.0": second,
@@ -37,22 +28,16 @@ const releases = Object.entries({
   "0.5.0": fifth,
   "0.6.0": sixth,
 });
-const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000 });
+const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_000, platform: systemPlatform });
 const triarch: Run = (args) => node([triarchProgram(top), ...args]);
 t.setTimeout(600_000);
 
 /** What `triarch COMMAND --help` prints, without the cost of a process. Empty if there is no such command. */
 function helpOf(command: string): string {
-  let found: Command | undefined = buildProgram();
+  let found: Command | undefined = buildProgram({ platform: systemPlatform });
   for (const word of command.split(" ")) found = found?.commands.find((child) => child.name() === word);
   return found?.helpInformation() ?? "";
 }
-
-t.test("every package keeps the exports that releases up to 0.5.0 recorded", async (t) => {
-  const exports = packageExports(top);
-  for (const [version, released] of releases)
-    if ("exports" in released) t.strictSame(missingFrom(released.exports, exports), [], version);
-});
 
 t.test("every command and program keeps its flags", async (t) => {
   const commands: Surface = {};
@@ -76,7 +61,7 @@ async function keptRow(cluster: TestCluster): Promise<string> {
   const rows: string[] = [];
   const visit = ({ value }: { value: Uint8Array }) => void rows.push(Buffer.from(value).toString("latin1"));
   const inspect = { prefixes: ["/registry/configmaps/default/kept"], visit };
-  await salvageMember({ dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch"), inspect });
+  await salvageMember({ dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch"), inspect }, { platform: systemPlatform });
   return assertDefined(rows[0], "the ConfigMap is stored");
 }
 
@@ -88,7 +73,7 @@ for (const [version, released] of releases) {
     const cluster = await TestCluster.create({ runtime: "hollow", basePort: fixtureBasePort });
     t.teardown(() => cluster.destroy());
     const archive = join(import.meta.dirname, "fixtures", version, "stored.tar.gz");
-    await runCommand("tar", ["-xzf", archive, "-C", cluster.folder]);
+    await runCommand("tar", ["-xzf", archive, "-C", cluster.folder], { platform: systemPlatform });
     await cluster.up();
     t.strictSame(await cluster.get("configmap", "kept"), released.configMap, "cluster.json, WAL and LevelDB");
     const fields = await jsonFields(triarch, cluster.dataDir, cluster.file("snapshot.db"));

@@ -1,8 +1,6 @@
 // Reads the public surface of a checkout as lists of names, so that a later one can be checked to contain it.
 import { createHash } from "node:crypto";
-import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import ts from "typescript";
 
 export type Surface = Record<string, string[]>;
 /** Runs a program with these arguments and returns its standard output. */
@@ -12,40 +10,6 @@ export const components = ["apiserver", "scheduler", "controller-manager", "kube
 export const fixtureBasePort = 18_800;
 /** Encrypts the sealed fixture, which holds nothing secret. */
 export const fixtureKey = createHash("sha256").update("compatibility fixture").digest("hex");
-
-/** Whether its README says "The exports are internal" or "The package is internal". A release does not freeze them. */
-function isInternalPackage(folder: string): boolean {
-  const readme = join(folder, "README.md");
-  return existsSync(readme) && /\b(exports\s+are|package\s+is)\s+internal\b/.test(readFileSync(readme, "utf8"));
-}
-
-/** Package name to its exports, without the internal packages. A name that is only a type is listed as `type Name`. */
-export function packageExports(checkout: string): Surface {
-  const entries = globSync(join(checkout, "{libs,libs/*,apps}/*/package.json"))
-    .filter((file) => !isInternalPackage(dirname(file)))
-    .sort()
-    .flatMap((file) => {
-      const { name, exports } = JSON.parse(readFileSync(file, "utf8")) as { name: string; exports?: { ".": string } };
-      return exports === undefined ? [] : [{ name, file: join(dirname(file), exports["."]) }];
-    });
-  const program = ts.createProgram(
-    entries.map(({ file }) => file),
-    { module: ts.ModuleKind.NodeNext, noLib: true, types: [] },
-  );
-  const checker = program.getTypeChecker();
-  const describe = (symbol: ts.Symbol): string => {
-    const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-    const typeOnly =
-      !(target.flags & ts.SymbolFlags.Value) || symbol.declarations?.some(ts.isTypeOnlyExportDeclaration);
-    return typeOnly ? `type ${symbol.name}` : symbol.name;
-  };
-  return Object.fromEntries(
-    entries.map(({ name, file }) => {
-      const module = checker.getSymbolAtLocation(program.getSourceFile(file)!)!;
-      return [name, checker.getExportsOfModule(module).map(describe).sort()];
-    }),
-  );
-}
 
 /** The flags in a help text. One that takes a value ends with `=`. */
 export function flagsOf(help: string): string[] {
@@ -93,11 +57,11 @@ export function fieldsOf(value: unknown, path: string): string[] {
   ]);
 }
 
-/** The names of `before` that `now` lacks. A type may have become a value. */
+/** The names of `before` that `now` lacks. */
 export function missingFrom(before: Surface, now: Surface): string[] {
   return Object.entries(before).flatMap(([key, names]) => {
     const present = new Set(now[key]);
-    const missing = names.filter((name) => !present.has(name) && !present.has(name.replace(/^type /, "")));
+    const missing = names.filter((name) => !present.has(name));
     return missing.map((name) => `${key}: ${name}`);
   });
 }

@@ -3,7 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import axe from "axe-core";
 import { chromium, type Browser, type Page } from "playwright-core";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { top } from "../support/cluster.ts";

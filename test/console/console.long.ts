@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import type { Deployment, Pod } from "@triarch/apimachinery";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { needs, needsEtcdctl, needsKubectl } from "../support/requirements.ts";

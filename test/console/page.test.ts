@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs } from "@triarch/client/internal";
+import { kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";
 import { top } from "../support/cluster.ts";

@@ -3,7 +3,7 @@
 // Each store runs the programs at its own pace, and two transcripts are compared once both exist. Program i is
 // generated from seed + i, so `--seed` repeats a run and a failure names its own seed.
 import fc from "fast-check";
-import { GrpcError, grpcCodes } from "@triarch/etcd-grpc/internal";
+import { GrpcError, grpcCodes } from "@triarch/etcd-grpc";
 import { program } from "./arbitraries.ts";
 import { compareTranscripts, type Difference } from "./compare.ts";
 import { Coverage } from "./coverage.ts";

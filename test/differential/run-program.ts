@@ -1,7 +1,7 @@
 // Runs a program on one store and records every response. Writes are sequential. Consecutive reads are sent
 // concurrently, because their order cannot affect the responses.
 import { assert, equalBytes } from "@triarch/base";
-import { GrpcError } from "@triarch/etcd-grpc/internal";
+import { GrpcError } from "@triarch/etcd-grpc";
 import { WatchCreateRequest } from "@triarch/etcd-proto";
 import { rpcs, type EtcdConnection, type Rpc } from "../support/etcd/rpc.ts";
 import { Known } from "./known.ts";

@@ -1,7 +1,7 @@
 // A program is one client's sequence of steps. It contains nothing absolute: revisions are relative to the store's
 // state when the step runs, and leases are named by the order in which they were granted. The same program therefore
 // runs on any store at any time, and keeps its meaning when it is shrunk.
-import { hex, utf8Text } from "@triarch/base";
+import { utf8Text } from "@triarch/base";
 import type { UnaryName } from "../support/etcd/rpc.ts";
 
 /** A placeholder for a revision: `from` less `minus`. Only an `absolute` one can be negative. */
@@ -67,6 +67,6 @@ const bytesShownMax = 64;
 
 /** Printable text as it is, other bytes as hexadecimal, long ones by length and first bytes. */
 export function bytesText(bytes: Uint8Array): string {
-  if (bytes.length > bytesShownMax) return `${bytes.length} bytes ${hex(bytes.subarray(0, 8))}`;
-  return bytes.every((byte) => byte >= 0x20 && byte < 0x7f) ? utf8Text(bytes) : `0x${hex(bytes)}`;
+  if (bytes.length > bytesShownMax) return `${bytes.length} bytes ${bytes.subarray(0, 8).toHex()}`;
+  return bytes.every((byte) => byte >= 0x20 && byte < 0x7f) ? utf8Text(bytes) : `0x${bytes.toHex()}`;
 }

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 import { spawnServed, spawnUntilReady, temporaryFolder } from "../support/etcd/child.ts";
 import type { MemberConfig, MemberReady } from "../support/etcd/member-process.ts";
 import { EtcdConnection, rpcs } from "../support/etcd/rpc.ts";

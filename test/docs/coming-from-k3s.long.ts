@@ -1,8 +1,8 @@
 // Executes every block of docs/guides/coming-from-k3s.md on one machine of the lab, with a real registry and Traefik.
 import t from "tap";
 import { needsLab } from "@triarch/lab";
-import { withBusyboxArchive } from "@triarch/machine/internal";
-import { traefikImage } from "../../libs/kube/apiserver/src/manifests/traefik.ts";
+import { withBusyboxArchive } from "@triarch/machine";
+import { traefikImage } from "../../libs/control/apiserver/src/manifests/traefik.ts";
 import { healthy } from "../hosts/servers.ts";
 import { patienceMs } from "../hosts/test-host.ts";
 import { openFirewall } from "../lab/firewalls.ts";

@@ -1,5 +1,5 @@
 // Extracts the shell blocks of a Markdown page, and runs them as a reader would: in order, in one shell.
-import type { CommandOptions } from "@triarch/machine/internal";
+import type { CommandOptions } from "@triarch/machine";
 import { runProgram } from "../support/command.ts";
 
 export interface ShellBlock {

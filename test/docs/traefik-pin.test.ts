@@ -1,7 +1,7 @@
 // The release check of the built-in ingress's image.
 import { readFileSync } from "node:fs";
 import t from "tap";
-import { traefikImage } from "../../libs/kube/apiserver/src/manifests/traefik.ts";
+import { traefikImage } from "../../libs/control/apiserver/src/manifests/traefik.ts";
 import { pinProblem } from "../../tools/package/pin-problem.ts";
 
 t.test("a pin is current until a patch release or a second minor version follows", async (t) => {

@@ -2,9 +2,8 @@
 import t from "tap";
 import type { DrillReport } from "@triarch/drill";
 import { needsCrio, startCrioServers } from "../hosts/crio-servers.ts";
-import { needsLab } from "../hosts/lab.ts";
 import { healthy } from "../hosts/servers.ts";
-import { needs } from "../support/requirements.ts";
+import { needs, needsNamespaces } from "../support/requirements.ts";
 
 const timeout = 2_400_000;
 /** The others need zones or a pool, or involve no pod. */
@@ -16,7 +15,7 @@ const drills = [
 ];
 
 t.setTimeout(timeout);
-t.test("drills on CRI-O", { timeout, skip: await needs(needsLab(), needsCrio()) }, async (t) => {
+t.test("drills on CRI-O", { timeout, skip: await needs(needsNamespaces(), needsCrio()) }, async (t) => {
   await using resources = new AsyncDisposableStack();
   const { servers } = await startCrioServers(resources, "--node-failover=10s", "--timing=fast");
   const [first] = servers;

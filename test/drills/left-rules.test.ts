@@ -1,6 +1,6 @@
 // A host that starts removes the packet filters of a drill whose holder was killed.
 import t from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestHost } from "../hosts/test-host.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";

@@ -1,7 +1,7 @@
 // A short selection of drills on a real cluster, and drills that are interrupted, killed or must fail.
 import { readFile, writeFile } from "node:fs/promises";
 import t from "tap";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import type { DrillReport } from "@triarch/drill";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";

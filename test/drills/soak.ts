@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { seededRng } from "@triarch/base";
 import { scenarios, type DrillReport } from "@triarch/drill";
-import type { SupervisorState } from "@triarch/supervisor/internal";
+import type { SupervisorState } from "@triarch/supervisor";
 import { table } from "../../tools/bench/figures.ts";
 import { TestCluster } from "../support/cluster.ts";
 

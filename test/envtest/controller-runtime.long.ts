@@ -2,7 +2,7 @@
 import { cp, readdir, readFile, readlink, rm } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { buildTests, checkPassed, envtestAssets, go, needsGo, runTests, scratchFolder } from "./go-suites.ts";
 

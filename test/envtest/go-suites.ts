@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Test } from "tap";
-import { type CommandResult, hasCommand } from "@triarch/machine/internal";
+import { type CommandResult, hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, top } from "../support/cluster.ts";

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { Agent, request } from "undici";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 import { createPki } from "../recovery/real-kubernetes.ts";
 import { type BackgroundProgram, startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";

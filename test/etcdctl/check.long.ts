@@ -2,9 +2,9 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import t from "tap";
-import { startEtcdGrpc } from "@triarch/etcd-grpc/internal";
+import { startEtcdGrpc } from "@triarch/etcd-grpc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createRegistry, silentLogger } from "@triarch/telemetry/internal";
+import { createRegistry, silentLogger } from "@triarch/telemetry";
 import { startStore } from "../../libs/store/etcd-server/test/start-store.ts";
 
 // Unmodified etcdctl 3.4's checks must finish and print a result. Their verdict on speed is ignored. This is a long

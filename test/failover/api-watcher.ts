@@ -1,8 +1,8 @@
 // Watches ConfigMaps over plain HTTP and records everything that it receives. When the stream ends, it resumes on the
-// next master from its last revision, and relists if that revision is compacted.
+// next server from its last revision, and relists if that revision is compacted.
 import { setTimeout as delay } from "node:timers/promises";
 import { request } from "undici";
-import type { ClusterAccess } from "@triarch/client/internal";
+import type { ClusterAccess } from "@triarch/client";
 import type { SeenChange, Told } from "./stream-check.ts";
 
 const path = "/api/v1/namespaces/default/configmaps";
@@ -19,17 +19,17 @@ export class ApiWatcher {
   readonly name: string;
   /** Everything received, in order. */
   readonly told: Told[] = [];
-  /** Masters it was connected to, in order. */
+  /** Servers it was connected to, in order. */
   readonly visited: number[] = [];
   readonly #access: ClusterAccess;
-  #master: number;
+  #server: number;
   #revision: number;
   #pausing = new AbortController();
 
-  constructor(name: string, access: ClusterAccess, start: { readonly master: number; readonly revision: number }) {
+  constructor(name: string, access: ClusterAccess, start: { readonly server: number; readonly revision: number }) {
     this.name = name;
     this.#access = access;
-    this.#master = start.master;
+    this.#server = start.server;
     this.#revision = start.revision;
   }
 
@@ -48,25 +48,25 @@ export class ApiWatcher {
       const own = AbortSignal.any([signal, this.#pausing.signal]);
       await this.#watch(own).catch(() => undefined);
       if (this.#pausing.signal.aborted) return;
-      this.#master = (this.#master + 1) % this.#access.servers.length;
+      this.#server = (this.#server + 1) % this.#access.servers.length;
       await delay(reconnectPauseMs);
     }
   }
 
-  /** Stops `run`. A later `run` resumes on this master, from the last revision. */
+  /** Stops `run`. A later `run` resumes on this server, from the last revision. */
   pause(): void {
     this.#pausing.abort();
   }
 
-  resumeAt(master: number): void {
+  resumeAt(server: number): void {
     this.#pausing = new AbortController();
-    this.#master = master;
+    this.#server = server;
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
     const query = `watch=1&allowWatchBookmarks=true&resourceVersion=${this.#revision}`;
     const { statusCode, body } = await this.#request(`${path}?${query}`, signal);
-    this.visited.push(this.#master);
+    this.visited.push(this.#server);
     if (statusCode === 410) {
       await body.dump();
       return this.#list(signal);
@@ -102,7 +102,7 @@ export class ApiWatcher {
   }
 
   #request(url: string, signal: AbortSignal) {
-    return request(`${this.#access.servers[this.#master]}${url}`, {
+    return request(`${this.#access.servers[this.#server]}${url}`, {
       headers: { authorization: `Bearer ${this.#access.token}` },
       headersTimeout: connectTimeoutMs,
       bodyTimeout: 0,

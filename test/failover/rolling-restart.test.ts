@@ -1,14 +1,13 @@
-// Restarts all three masters in turn, as an upgrade does, while balanced clients write and read at full speed. No
+// Restarts all three servers in turn, as an upgrade does, while balanced clients write and read at full speed. No
 // request may fail, be lost, or be applied twice.
 import { setImmediate as turn } from "node:timers/promises";
 import t from "tap";
 import type { ConfigMap } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { createInformer } from "@triarch/informer/internal";
-import { resourceRefs, type BalancedKubeClient } from "@triarch/client/internal";
+import { type BalancedKubeClient, createInformer, resourceRefs } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { ThreeMasters } from "../support/three-masters.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { ThreeServers } from "../support/three-servers.ts";
 import { until } from "../support/until.ts";
 
 const namespace = "default";
@@ -62,9 +61,9 @@ async function work(id: number, client: BalancedKubeClient, load: Load, signal: 
 
 t.setTimeout(fileTimeoutMs);
 
-t.test("a rolling restart of all masters under load", { timeout: fileTimeoutMs }, async (t) => {
-  const masters = await ThreeMasters.start(t);
-  const client = masters.client("load");
+t.test("a rolling restart of all servers under load", { timeout: fileTimeoutMs }, async (t) => {
+  const servers = await ThreeServers.start(t);
+  const client = servers.client("load");
   const stop = new AbortController();
   t.teardown(async () => {
     stop.abort();
@@ -98,12 +97,12 @@ t.test("a rolling restart of all masters under load", { timeout: fileTimeoutMs }
     await until(`requests ${what}`, 30_000, async () => (load.requests > from + 100 ? true : undefined));
   };
   await progress("before");
-  const leader = await masters.leader();
+  const leader = await servers.leader();
   for (const i of [leader, (leader + 1) % 3, (leader + 2) % 3]) {
-    const wasLeader = (await masters.leader()) === i;
-    await masters.stop(i);
+    const wasLeader = (await servers.leader()) === i;
+    await servers.stop(i);
     await progress(`without m${i + 1}`);
-    await masters.start(i);
+    await servers.start(i);
     await progress(`with m${i + 1} back`);
     t.comment(`m${i + 1}${wasLeader ? " (leader)" : ""} restarted, ${load.requests} requests so far`);
   }

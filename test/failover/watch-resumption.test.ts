@@ -1,13 +1,13 @@
-// Watches three masters while the leader is killed, masters restart and the history is compacted. Each watcher's stream
+// Watches three servers while the leader is killed, servers restart and the history is compacted. Each watcher's stream
 // must match the store's history, revision by revision.
 import t from "tap";
 import type { ConfigMap } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import { type BalancedKubeClient, resourceRefs } from "@triarch/client/internal";
+import { type BalancedKubeClient, resourceRefs } from "@triarch/client";
 import { EventType, type Event } from "@triarch/etcd-proto";
 import { readEvents } from "../support/etcd/history.ts";
 import { rpcs } from "../support/etcd/rpc.ts";
-import { ThreeMasters } from "../support/three-masters.ts";
+import { ThreeServers } from "../support/three-servers.ts";
 import { until } from "../support/until.ts";
 import { ApiWatcher } from "./api-watcher.ts";
 import { type SeenChange, streamDifferences } from "./stream-check.ts";
@@ -46,8 +46,8 @@ function changeOf({ type, kv }: Event): SeenChange {
 }
 
 t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (t) => {
-  const masters = await ThreeMasters.start(t);
-  const client = masters.client("writer");
+  const servers = await ThreeServers.start(t);
+  const client = servers.client("writer");
   const stop = new AbortController();
   const stopWriters = new AbortController();
   t.teardown(async () => {
@@ -58,10 +58,10 @@ t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (
   const begin = await client.list<ConfigMap>(configMaps, { namespace });
   const start = Number(begin.metadata?.resourceVersion);
   const watchers = [0, 1, 2].map(
-    (master) => new ApiWatcher(`from m${master + 1}`, masters.access, { master, revision: start }),
+    (server) => new ApiWatcher(`from m${server + 1}`, servers.access, { server, revision: start }),
   );
-  const sleeper = new ApiWatcher("sleeper", masters.access, { master: 0, revision: start });
-  const napper = new ApiWatcher("napper", masters.access, { master: 0, revision: start });
+  const sleeper = new ApiWatcher("sleeper", servers.access, { server: 0, revision: start });
+  const napper = new ApiWatcher("napper", servers.access, { server: 0, revision: start });
   const all = [...watchers, napper, sleeper];
   const running = all.map((watcher) => watcher.run(stop.signal));
   let writes = 0;
@@ -78,22 +78,22 @@ t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (
   const keepHistory = async (): Promise<number> => {
     const last = await revisionNow();
     const after = history.at(-1)?.revision ?? start;
-    const events = await readEvents(masters.etcd(await masters.leader()), prefix, { from: after + 1, last });
+    const events = await readEvents(servers.etcd(await servers.leader()), prefix, { from: after + 1, last });
     history.push(...events.map(changeOf).filter(({ revision }) => revision <= last));
     return last;
   };
 
   await progress("before");
-  const killed = await masters.leader();
-  await masters.kill(killed);
+  const killed = await servers.leader();
+  await servers.kill(killed);
   await progress("after the leader was killed");
-  await masters.start(killed);
+  await servers.start(killed);
   const stopped = (killed + 1) % 3;
   napper.pause();
-  await masters.stop(stopped);
-  await progress("after a master was stopped");
-  await masters.start(stopped);
-  // This master's watch cache starts after the missed events, so they must come from the store's history.
+  await servers.stop(stopped);
+  await progress("after a server was stopped");
+  await servers.start(stopped);
+  // This server's watch cache starts after the missed events, so they must come from the store's history.
   napper.resumeAt(stopped);
   running.push(napper.run(stop.signal));
 
@@ -103,16 +103,16 @@ t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (
     const last = history.at(-1)?.revision ?? (await keepHistory());
     return [...watchers, napper].every(({ revision }) => revision >= last) ? true : undefined;
   });
-  await masters.etcd(await masters.leader()).unary(rpcs.compact, { revision: await keepHistory(), physical: false });
+  await servers.etcd(await servers.leader()).unary(rpcs.compact, { revision: await keepHistory(), physical: false });
   await progress("after the compaction");
-  // A master that starts now has no earlier events in its watch cache.
-  const fresh = ((await masters.leader()) + 1) % 3;
-  await masters.stop(fresh);
-  await masters.start(fresh);
+  // A server that starts now has no earlier events in its watch cache.
+  const fresh = ((await servers.leader()) + 1) % 3;
+  await servers.stop(fresh);
+  await servers.start(fresh);
   sleeper.resumeAt(fresh);
   running.push(sleeper.run(stop.signal));
   await progress("after it woke");
-  await masters.kill(await masters.leader());
+  await servers.kill(await servers.leader());
   await progress("after another leader was killed");
 
   stopWriters.abort();
@@ -131,7 +131,7 @@ t.test("each stream is the store's history", { timeout: fileTimeoutMs }, async (
 
   for (const watcher of all) {
     const lines = streamDifferences(watcher.told, history, { start, end });
-    t.same(lines.slice(0, 20), [], `${watcher.name}: ${watcher.told.length} told, masters ${watcher.visited.join()}`);
+    t.same(lines.slice(0, 20), [], `${watcher.name}: ${watcher.told.length} told, servers ${watcher.visited.join()}`);
   }
   const connections = all.flatMap(({ visited }) => visited).length;
   t.ok(connections >= all.length + 4, `${connections} connections: streams broke and went on`);

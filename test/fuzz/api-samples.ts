@@ -1,8 +1,8 @@
 // What the fuzz targets of the API server share.
 import type { JsonObject } from "@triarch/apimachinery";
-import type { ApiRequest } from "../../libs/kube/apiserver/src/request/response.ts";
+import type { ApiRequest } from "../../libs/control/apiserver/src/request/response.ts";
 
-export { bodyBytesMax } from "../../libs/kube/apiserver/src/transport/limits.ts";
+export { bodyBytesMax } from "../../libs/control/apiserver/src/transport/limits.ts";
 
 export const deploymentKind = { apiVersion: "apps/v1", kind: "Deployment", typeName: "io.k8s.api.apps.v1.Deployment" };
 

@@ -31,7 +31,7 @@ t.test("a long token that is not deep is still read", async (t) => {
 t.test("packages that only parse their clients' JSON never call JSON.parse", async (t) => {
   const root = join(import.meta.dirname, "../..");
   const files = globSync(
-    ["libs/*/{auth,etcd-grpc,streaming}/src/**/*.ts", "libs/kube/apiserver/src/{identity,tunnel,admission}/**/*.ts"],
+    ["libs/*/{auth,etcd-grpc,streaming}/src/**/*.ts", "libs/control/apiserver/src/{identity,tunnel,admission}/**/*.ts"],
     { cwd: root },
   );
   t.ok(files.length > 0);

@@ -4,13 +4,14 @@ import { cp, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import type { Lease, Node, NodeAddress } from "@triarch/apimachinery";
-import type { Check } from "@triarch/host/internal";
-import { hasCommand, localImage, runCommand } from "@triarch/machine/internal";
+import type { Check } from "@triarch/host";
+import { LightLab } from "@triarch/lab";
+import { hasCommand, localImage, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startProgram } from "../support/command.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { Lab } from "./lab.ts";
+import { addHost } from "./light-host.ts";
 import { patienceMs } from "./test-host.ts";
 
 const timeout = 3_600_000;
@@ -40,10 +41,9 @@ t.setTimeout(timeout);
 t.test("an external cloud provider", { timeout, skip }, async (t) => {
   const folder = t.testdir();
   const program = await buildController(folder);
-  const lab = new Lab();
+  const lab = await LightLab.create();
   t.teardown(() => lab.destroy());
-  await lab.addRouter();
-  const [s1, a1] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("a1", "198.51.100.21")];
+  const [s1, a1] = [await addHost(lab, "s1", "192.0.2.11"), await addHost(lab, "a1", "198.51.100.21")];
   const flags = ["--resolv-conf=/dev/null", "--kubelet-arg=status-period=1"];
   await s1.start("server", "--cluster-init", "--worker", "--cloud-provider=external", ...flags);
   const token = await s1.triarch("token", "create", "--role", "agent");
@@ -99,7 +99,8 @@ t.test("an external cloud provider", { timeout, skip }, async (t) => {
     await rename(`${instances}.new`, instances);
   };
   await publish(ofS1);
-  const startController = () => startProgram("env", [...lab.enter("s1"), program, s1.kubeconfig, instances]);
+  const startController = () =>
+    startProgram("env", [...lab.machine("s1").network.enter, program, s1.kubeconfig, instances]);
   let controller = startController();
   const stopController = async (): Promise<void> => {
     controller.signal("SIGKILL");

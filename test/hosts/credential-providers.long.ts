@@ -3,13 +3,14 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import t from "tap";
-import { dockerClient, ensureLocalImage, hasCommand, localImage } from "@triarch/machine/internal";
+import { LightLab } from "@triarch/lab";
+import { dockerClient, ensureLocalImage, hasCommand, localImage } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { installPlugin, respond } from "../../apps/kubelet/test/support/credential-plugin.ts";
 import { startProgram } from "../support/command.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { Lab } from "./lab.ts";
+import { addHost } from "./light-host.ts";
 import { patienceMs } from "./test-host.ts";
 
 const timeout = 600_000;
@@ -55,10 +56,8 @@ t.test("a credential provider", { timeout, skip }, async (t) => {
   };
   const plugin = await installPlugin(folder, script, { matchImages: [`${address}/team`], tokenAttributes });
 
-  const lab = new Lab();
-  resources.defer(() => lab.destroy());
-  await lab.addRouter();
-  const s1 = await lab.addHost("s1", "192.0.2.11");
+  const lab = resources.use(await LightLab.create());
+  const s1 = await addHost(lab, "s1", "192.0.2.11");
   const flags = ["server", "--cluster-init", "--worker", "--resolv-conf=/dev/null", "--log-level=debug"];
   flags.push("--image-credential-provider-config", plugin.config);
   t.match(await s1.try(...flags), { exitCode: 2, stderr: /need each other/ });

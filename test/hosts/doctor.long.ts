@@ -1,11 +1,10 @@
 // `doctor --cluster` on two servers and two agents in two subnets, with one fault of the network at a time.
 import t from "tap";
-import type { Check } from "@triarch/host/internal";
-import { runCommand } from "@triarch/machine/internal";
-import { systemPlatform as platform } from "@triarch/platform";
+import type { Check } from "@triarch/host";
+import { LightLab } from "@triarch/lab";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { Lab } from "./lab.ts";
+import { addHost } from "./light-host.ts";
 import { patienceMs } from "./test-host.ts";
 
 const timeout = 600_000;
@@ -13,11 +12,10 @@ const skip = await needs(needsKubectl(), needsContainers());
 
 t.setTimeout(timeout);
 t.test("doctor --cluster", { timeout, skip }, async (t) => {
-  const lab = new Lab();
+  const lab = await LightLab.create();
   t.teardown(() => lab.destroy());
-  await lab.addRouter();
-  const [s1, s2] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("s2", "198.51.100.12")];
-  const [a1, a2] = [await lab.addHost("a1", "192.0.2.21"), await lab.addHost("a2", "198.51.100.22")];
+  const [s1, s2] = [await addHost(lab, "s1", "192.0.2.11"), await addHost(lab, "s2", "198.51.100.12")];
+  const [a1, a2] = [await addHost(lab, "a1", "192.0.2.21"), await addHost(lab, "a2", "198.51.100.22")];
   const noUpstream = ["--resolv-conf", "/dev/null"];
   await s1.start("server", "--cluster-init", ...noUpstream);
   const join = [
@@ -40,8 +38,7 @@ t.test("doctor --cluster", { timeout, skip }, async (t) => {
       .filter(({ name, result }) => result !== "ok" && name !== "backups")
       .map(({ name, detail }) => `${name}: ${detail}`)
       .sort();
-  const on = (host: string, script: string) =>
-    runCommand("env", [...lab.enter(host), "sh", "-ec", script], { platform });
+  const on = (host: string, script: string) => (host === "router" ? lab.router : lab.machine(host)).run(script);
   const withFault = async (host: string, rule: string): Promise<string[]> => {
     await on(host, `iptables -t raw -I PREROUTING ${rule} -j DROP`);
     const found = problems(await diagnose());

@@ -1,7 +1,7 @@
 // The NodePool schema admits exactly the durations that the pool controller reads as within its range.
 import fc from "fast-check";
 import t from "tap";
-import { openCluster } from "@triarch/access/internal";
+import { openCluster } from "@triarch/cluster-api";
 import { parseDurationMs } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestCluster } from "../support/cluster.ts";

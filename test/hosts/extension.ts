@@ -5,7 +5,7 @@ import type { IncomingMessage } from "node:http";
 import { createServer } from "node:https";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { ensureCa, ensureCertificate } from "@triarch/pki/internal";
+import { ensureCa, ensureCertificate } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startProgram } from "../support/command.ts";
 import { patienceMs, type TestHost } from "./test-host.ts";

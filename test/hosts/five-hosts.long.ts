@@ -1,18 +1,18 @@
 // Follows the guides to installing, with the installed package, on five hosts in two subnets that share only the tokens.
 // TRIARCH_INSTALLED names a `triarch` command that is already installed.
 import assert from "node:assert/strict";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { loadavg, tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
+import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
+import { LightLab } from "@triarch/lab";
 import { argumentsFromGuide } from "../docs/install-guide.ts";
 import { installPackage } from "../install/install-package.ts";
 import { must } from "../support/cluster.ts";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { startExtension } from "./extension.ts";
-import { Lab } from "./lab.ts";
+import { addHost } from "./light-host.ts";
 import { healthy } from "./servers.ts";
 import { patienceMs, type TestHost } from "./test-host.ts";
 import { startWriter } from "./writer.ts";
@@ -69,16 +69,14 @@ t.test(
   "five hosts survive the loss of the first server and a restart",
   { timeout, skip: await needs(needsContainers(), needsKubectl()) },
   async (t) => {
-    const folder = await mkdtemp(join(tmpdir(), "triarch-install-"));
-    const lab = new Lab();
-    t.teardown(() => lab.destroy().finally(() => rm(folder, { recursive: true, force: true })));
-    const program = process.env["TRIARCH_INSTALLED"] ?? (await installPackage(folder));
-    await lab.addRouter();
-    const s1 = await lab.addHost("s1", "192.0.2.11", program);
-    const s2 = await lab.addHost("s2", "192.0.2.12", program);
-    const s3 = await lab.addHost("s3", "198.51.100.13", program);
-    const a1 = await lab.addHost("a1", "192.0.2.21", program);
-    const a2 = await lab.addHost("a2", "198.51.100.22", program);
+    const lab = await LightLab.create();
+    t.teardown(() => lab.destroy());
+    const program = process.env["TRIARCH_INSTALLED"] ?? (await installPackage(lab.folder));
+    const s1 = await addHost(lab, "s1", "192.0.2.11", program);
+    const s2 = await addHost(lab, "s2", "192.0.2.12", program);
+    const s3 = await addHost(lab, "s3", "198.51.100.13", program);
+    const a1 = await addHost(lab, "a1", "192.0.2.21", program);
+    const a2 = await addHost(lab, "a2", "198.51.100.22", program);
 
     const startedAtMs = performance.now();
     const elapsed = (): string => `${((performance.now() - startedAtMs) / 1000).toFixed(1)} s`;
@@ -112,14 +110,14 @@ t.test(
     for (const agent of [a1, a2]) await checkResidentMemory(t, agent, 200);
     await checkExtension(t, s1, s2, s3);
 
-    const writer = startWriter(s2.kubeconfig, lab.enter());
+    const writer = startWriter(s2.kubeconfig, lab.router.enter);
     t.teardown(() => writer.stop());
     await writer.progress();
-    await lab.unplug(s1);
+    await lab.machine("s1").unplug();
     await s1.destroy();
     await writer.progress();
     await s2.triarch(...argumentsFromGuide('triarch member remove "$NAME"', { '"$NAME"': "s1" }));
-    const s4 = await lab.addHost("s4", "192.0.2.14", program);
+    const s4 = await addHost(lab, "s4", "192.0.2.14", program);
     await s4.start(...joinArguments("server", s2, await s2.triarch("token", "create", "--role", "server")));
     await writer.progress();
     t.comment(`replaced s1 after ${elapsed()}`);

@@ -5,7 +5,7 @@ import { readdir, stat, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { discoverCa } from "@triarch/host/internal";
+import { discoverCa } from "@triarch/host";
 import { systemPlatform as platform } from "@triarch/platform";
 import { needsKubectl } from "../support/requirements.ts";
 import { TestHost } from "./test-host.ts";
@@ -73,6 +73,10 @@ t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (
     "no name stays reserved",
   );
 
+  // A move leaves such a Node. The failed join below must not delete it.
+  const oldNode = { apiVersion: "v1", kind: "Node", metadata: { name: "other", labels: { disk: "ssd" } } };
+  await writeFile(join(server.folder, "node.json"), JSON.stringify(oldNode));
+  await server.kubectl("create", "-f", join(server.folder, "node.json"));
   const failingKubelet = await other.try(
     "agent",
     "--join",
@@ -109,6 +113,11 @@ t.test("a server and an agent", { timeout, skip: await needsKubectl() }, async (
   await enrollLongAgo(token);
   await other.start("agent");
   t.equal(await other.stop(), 0, "but while its token is valid");
+  t.match(
+    await server.kubectl("get", "node", "-l", "disk=ssd", "-o", "jsonpath={.items[*].status.nodeInfo.kubeletVersion}"),
+    /^v1\./,
+    "it has taken over the Node that waited for it",
+  );
 
   const kubeconfig = join(server.folder, "alice");
   await writeFile(kubeconfig, await server.triarch("kubeconfig", "--user", "alice", "--group", "dev"));

@@ -2,8 +2,8 @@
 import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import type { Check } from "@triarch/host/internal";
-import type { HostSpec } from "@triarch/host-files/internal";
+import type { Check } from "@triarch/host";
+import type { HostSpec } from "@triarch/host-files";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { configMaps, formCluster, healthy, runPod } from "./servers.ts";

@@ -4,12 +4,13 @@ import { mkdtemp, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { checkSystem } from "@triarch/host/internal";
-import { hasCommand, removeMountedTree, runCommand } from "@triarch/machine/internal";
+import { checkSystem } from "@triarch/host";
+import { LightLab } from "@triarch/lab";
+import { hasCommand, removeMountedTree, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { newNetworkNamespace, sessionContainerd } from "../../apps/kubelet/test/support/session.ts";
 import { needsContainers } from "../support/requirements.ts";
-import { Lab } from "./lab.ts";
+import { addHost } from "./light-host.ts";
 import { patienceMs } from "./test-host.ts";
 
 const timeout = 600_000;
@@ -19,10 +20,9 @@ const lacksContainerd =
 
 t.setTimeout(2 * timeout);
 await t.test("hosts start without their provider, and say what is missing", { timeout, skip }, async (t) => {
-  const lab = new Lab();
+  const lab = await LightLab.create();
   t.teardown(() => lab.destroy());
-  await lab.addRouter();
-  const [s1, a1] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("a1", "192.0.2.21")];
+  const [s1, a1] = [await addHost(lab, "s1", "192.0.2.11"), await addHost(lab, "a1", "192.0.2.21")];
   const flags = ["--resolv-conf=/dev/null", `--kubelet-arg=cni-conf-dir=${join(a1.folder, "net.d")}`];
   const server = s1.launch("server", "--cluster-init", "--pod-routing=none", ...flags);
   await server.waitForOutput(" is ready", patienceMs);

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { DrillReport } from "@triarch/drill";
+import { LightLab } from "@triarch/lab";
 import { needs, needsContainers, needsKubectl } from "../support/requirements.ts";
-import { Lab } from "./lab.ts";
 import { healthy } from "./servers.ts";
 import { WorkerServers } from "./worker-servers.ts";
 
@@ -57,7 +57,7 @@ async function disturbances({ servers }: WorkerServers): Promise<{ containers: s
 
 t.setTimeout(timeout);
 t.test("node failover", { timeout, skip: await needs(needsContainers(), needsKubectl()) }, async (t) => {
-  const lab = new Lab();
+  const lab = await LightLab.create();
   t.teardown(() => lab.destroy());
   const cluster = await WorkerServers.start(lab);
   const [s1] = cluster.servers;

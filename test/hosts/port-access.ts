@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClientTls } from "@triarch/host-files/internal";
-import { createCsr } from "@triarch/pki/internal";
+import type { ClientTls } from "@triarch/host-files";
+import { createCsr } from "@triarch/pki";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor/internal";
+import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
 
 export interface Holder {
   /** Each is tried on every port. */

@@ -2,9 +2,9 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { readConfig } from "../../libs/kube/apiserver/src/server/config.ts";
+import { readConfig } from "../../libs/control/apiserver/src/server/config.ts";
 import { configurationReference, referenceFile } from "../../tools/reference/configuration.ts";
-import { masterKeys } from "../../tools/reference/master-keys.ts";
+import { serverKeys } from "../../tools/reference/server-keys.ts";
 
 t.test("docs/reference/configuration.md is current", async (t) => {
   t.equal(
@@ -14,10 +14,10 @@ t.test("docs/reference/configuration.md is current", async (t) => {
   );
 });
 
-t.test("the reference has every section that a master accepts", async (t) => {
-  const file = join(t.testdir(), "master.yaml");
+t.test("the reference has every section that a server accepts", async (t) => {
+  const file = join(t.testdir(), "server.yaml");
   await writeFile(file, "unknown: 1");
   const message = await readConfig(systemPlatform, file).then(() => "", String);
   const accepted = /\bname(, \w+)+/.exec(message)?.[0].split(", ").sort();
-  t.same([...new Set(Object.keys(masterKeys).map((key) => key.split(".")[0]))].sort(), accepted);
+  t.same([...new Set(Object.keys(serverKeys).map((key) => key.split(".")[0]))].sort(), accepted);
 });

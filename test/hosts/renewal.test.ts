@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { certificateExpiryMs } from "@triarch/pki/internal";
+import { certificateExpiryMs } from "@triarch/pki";
 import { needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { runPod } from "./servers.ts";

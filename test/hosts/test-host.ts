@@ -2,10 +2,10 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { clusterPaths } from "@triarch/host-files/internal";
-import type { CommandResult } from "@triarch/machine/internal";
+import { clusterPaths } from "@triarch/host-files";
+import type { CommandResult } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, top, type StatusJson } from "../support/cluster.ts";

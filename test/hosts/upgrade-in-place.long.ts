@@ -1,5 +1,5 @@
-// Clusters of release 0.2.0 are upgraded in place: three servers under load, and a local cluster.
-import t from "tap";
+// Upgrades in place: from 0.6.0 under load, and from 0.2.0 and 0.5.0 by a stop of all servers.
+import t, { type Test } from "tap";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster } from "../support/cluster.ts";
 import { runProgram } from "../support/command.ts";
@@ -11,10 +11,16 @@ import { patienceMs, TestHost } from "./test-host.ts";
 import { startWriter } from "./writer.ts";
 
 const options = { timeout: 1_200_000, skip: await needsKubectl() };
-t.setTimeout(2 * options.timeout);
-const program = triarchProgram(await checkOutRelease("d391066"));
+t.setTimeout(4 * options.timeout);
+const programOf = async (commit: string) => triarchProgram(await checkOutRelease(commit));
+const programs = {
+  "0.2.0": await programOf("d391066"),
+  "0.5.0": await programOf("3e184e00"),
+  "0.6.0": await programOf("9b36b081"),
+};
 
-t.test("three servers and an agent", options, async (t) => {
+/** Three servers and an agent that runs the pod `before`. */
+async function releasedCluster(t: Test, program: string) {
   const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.83.${n}`, program });
   const [s1, s2, s3, agent] = [
     await create("s1", 1),
@@ -28,7 +34,11 @@ t.test("three servers and an agent", options, async (t) => {
   await agent.start("agent", "--join", s1.address, "--token", await s1.triarch("token", "create"), ...agent.onLoopback);
   const ids = (await healthy(s1, 3)).members.map(({ id }) => id).sort();
   await runPod(s1, "before");
+  return { s1, s2, s3, agent, servers, ids };
+}
 
+t.test("three servers and an agent of 0.6.0", options, async (t) => {
+  const { s1, s2, s3, agent, servers, ids } = await releasedCluster(t, programs["0.6.0"]);
   const writer = startWriter(s1.kubeconfig);
   t.teardown(() => writer.stop());
   for (const server of [s2, s1, s3]) {
@@ -57,7 +67,29 @@ t.test("three servers and an agent", options, async (t) => {
   await until("all Host objects", patienceMs, () => s1.kubectl("get", "hosts", "s1", "s2", "s3", "a1"));
 });
 
-t.test("a local cluster", options, async (t) => {
+for (const release of ["0.2.0", "0.5.0"] as const) {
+  t.test(`a cluster of ${release} that is stopped as a whole`, options, async (t) => {
+    const { s1, agent, servers, ids } = await releasedCluster(t, programs[release]);
+    await Promise.all(servers.map((server) => server.stop()));
+    for (const server of servers) server.upgrade();
+    await Promise.all(servers.map((server) => server.start("server")));
+    if (release === "0.5.0") {
+      const skew = await until("the agent's rejection", patienceMs, async () =>
+        (await s1.status()).problems.find((problem) => JSON.stringify(problem).includes("minor version behind")),
+      );
+      t.match(JSON.stringify(skew), /a1 runs 0\.5\.0/);
+      await t.resolves(runPod(s1, "beside"), "the rejected agent still runs pods");
+    }
+    await agent.stop();
+    agent.upgrade();
+    await agent.start("agent");
+    t.same((await healthy(s1, 3)).members.map(({ id }) => id).sort(), ids, "the members are the same");
+    await t.resolves(runPod(s1, "upgraded"));
+  });
+}
+
+t.test("a local cluster of 0.2.0", options, async (t) => {
+  const program = programs["0.2.0"];
   const basePort = 22_400;
   const cluster = await TestCluster.create({ runtime: "hollow", basePort });
   t.teardown(() => cluster.destroy());

@@ -1,4 +1,4 @@
-// Servers of release 0.3.0 have no enrolled keys. Keys and revocations must reach every host during and after an upgrade.
+// Keys and revocations must reach every host during and after an upgrade from 0.6.0.
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,9 +12,9 @@ import { patienceMs, TestHost } from "./test-host.ts";
 
 const options = { timeout: 1_200_000, skip: await needsKubectl() };
 t.setTimeout(options.timeout);
-const program = triarchProgram(await checkOutRelease("08526e20"));
+const program = triarchProgram(await checkOutRelease("9b36b081"));
 
-t.test("three servers and an agent of 0.3.0", options, async (t) => {
+t.test("three servers and an agent of 0.6.0", options, async (t) => {
   const create = (name: string, n: number) => TestHost.create({ name, address: `127.0.146.${n}`, program });
   const [s1, s2, s3, agent] = await Promise.all([create("s1", 1), create("s2", 2), create("s3", 3), create("a1", 4)]);
   const servers = [s1, s2, s3];
@@ -49,9 +49,7 @@ t.test("three servers and an agent of 0.3.0", options, async (t) => {
     const whoAmI = () =>
       other.kubectl("auth", "whoami", "--kubeconfig", file, "--server", `https://${other.address}:6443`);
     await whoAmI();
-    // An agent of 0.3.0 sends no confirmation, and the command of 0.3.0 waits for none.
-    const outcome = leader === s1 ? { exitCode: 0 } : { exitCode: 1, stdout: /NOT yet on a1\./ };
-    t.match(await leader.try("kubeconfig", "revoke", file), outcome);
+    t.match(await leader.try("kubeconfig", "revoke", file), { exitCode: 0 });
     await until("the revocation", patienceMs, () => assert.rejects(whoAmI()).then(() => true));
   }
 

@@ -1,9 +1,9 @@
-// A rolling upgrade from release 0.1.0 under load.
+// A rolling upgrade from release 0.6.0 under load.
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths } from "@triarch/host-files/internal";
+import { clusterPaths } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { triarchProgram } from "../../tools/test/test-clusters.ts";
 import { must, TestCluster, top } from "../support/cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../support/command.ts";
@@ -16,16 +16,16 @@ const timeout = 1_200_000;
 const basePort = 21_800;
 
 t.setTimeout(timeout);
-t.test("a rolling upgrade from 0.1.0 loses nothing", { timeout, skip: await needsKubectl() }, async (t) => {
+t.test("a rolling upgrade from 0.6.0 loses nothing", { timeout, skip: await needsKubectl() }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "hollow", basePort });
   const upgraded: BackgroundProgram[] = [];
   const stopUpgraded = async (): Promise<void> => {
-    for (const master of upgraded) master.signal("SIGTERM");
-    await Promise.all(upgraded.map((master) => master.ended(60_000)));
+    for (const server of upgraded) server.signal("SIGTERM");
+    await Promise.all(upgraded.map((server) => server.ended(60_000)));
   };
   t.teardown(() => stopUpgraded().finally(() => cluster.destroy()));
   await cluster.mustTriarch(["--version"]); // Builds the bundle if it is stale.
-  const release = await checkOutRelease("4ebaed4");
+  const release = await checkOutRelease("9b36b081");
   const flags = [
     "--detach",
     "--runtime=hollow",
@@ -64,7 +64,7 @@ t.test("a rolling upgrade from 0.1.0 loses nothing", { timeout, skip: await need
     await cluster.mustTriarch(["move-leader", name]);
     await t.resolves(writer.progress(), `the upgraded ${name} follows and leads`);
   }
-  t.match(await scalesTo(4), "successfully", "the release's components work with upgraded masters");
+  t.match(await scalesTo(4), "successfully", "the release's components work with upgraded servers");
   const { acknowledged, failures } = await writer.stop();
   t.comment(`${acknowledged.length} writes acknowledged, ${failures.length} failed`);
 

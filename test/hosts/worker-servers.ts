@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { DrillReport } from "@triarch/drill";
-import type { Lab } from "./lab.ts";
+import type { LightLab } from "@triarch/lab";
+import { addHost } from "./light-host.ts";
 import { formCluster, healthy } from "./servers.ts";
 import type { TestHost } from "./test-host.ts";
 
@@ -17,11 +18,10 @@ export class WorkerServers {
   }
 
   /** @param program the command line of another checkout */
-  static async start(lab: Lab, program?: string): Promise<WorkerServers> {
-    await lab.addRouter();
-    const add = (index: number): Promise<TestHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`, program);
+  static async start(lab: LightLab, program?: string): Promise<WorkerServers> {
+    const add = (index: number): Promise<TestHost> => addHost(lab, `s${index}`, `192.0.2.1${index}`, program);
     const servers = [await add(1), await add(2), await add(3)] as const;
-    const laptop = await lab.addHost("laptop", "192.0.2.50", program);
+    const laptop = await addHost(lab, "laptop", "192.0.2.50", program);
     await formCluster(servers, () => ["--worker", "--allow-faults", "--resolv-conf=/dev/null"], "--node-failover=10s");
     await healthy(servers[0], servers.length);
     await writeFile(join(laptop.folder, "admin"), await servers[0].triarch("kubeconfig"));

@@ -1,9 +1,9 @@
 // A write load in a process of its own, so that it can run in a network namespace. It prints the outcome of each write.
 import { setTimeout as delay } from "node:timers/promises";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, loadKubeconfig, resourceRefs } from "@triarch/client/internal";
+import { kubeClientFromFile, loadKubeconfig, resourceRefs } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
-import { requestJson } from "@triarch/supervisor/internal";
+import { requestJson } from "@triarch/supervisor";
 import { startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { withBusyboxArchive } from "@triarch/machine/internal";
+import { withBusyboxArchive } from "@triarch/machine";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { top } from "../support/cluster.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";

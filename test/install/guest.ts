@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { until } from "../support/until.ts";
 import { cacheFolder, debianRoot } from "@triarch/lab";

@@ -1,6 +1,6 @@
 // Compares triarch with the real kube-apiserver of the release that it implements. The first run builds that server.
 import { kubernetesVersion } from "@triarch/apimachinery";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
 import { compareWithRelease } from "../../tools/kubernetes/compare/command.ts";

@@ -1,5 +1,5 @@
 // Connections that stay open between the sites: from each node's pod to every node's Service, and watches of the API.
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import { patienceMs } from "../hosts/test-host.ts";
 import { until } from "../support/until.ts";
 import { dataDir, type LabHost } from "./lab-host.ts";

@@ -1,7 +1,7 @@
 // Three servers at three distant sites that lose packets: nothing fails over for QUIET_MINUTES (60), and then the drill does.
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
-import type { ClusterStatus } from "@triarch/admin/internal";
+import type { ClusterStatus } from "@triarch/admin";
 import { assertDefined } from "@triarch/base";
 import type { DrillReport } from "@triarch/drill";
 import { needsLab, type Disk } from "@triarch/lab";
@@ -19,7 +19,7 @@ const quietMs = 60_000 * Number(process.env["QUIET_MINUTES"] ?? 60);
 const timeout = quietMs + 1_500_000;
 const lookIntervalMs = 60_000;
 /** What components log when they give up on a leader, a peer, an API server or a node. */
-const alarms = "leader changed|peer not connected|master is (unhealthy|lost)|avoiding|lost leadership";
+const alarms = "leader changed|peer not connected|server is (unhealthy|lost)|avoiding|lost leadership";
 
 function writerOn({ name }: LabHost): string {
   return `db-${name}`;

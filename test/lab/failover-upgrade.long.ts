@@ -1,5 +1,5 @@
 // With node failover on, neither an upgrade nor turning it off stops a pod. The units stay those that the release wrote.
-import t, { type Test } from "tap";
+import t from "tap";
 import { needsLab } from "@triarch/lab";
 import { patienceMs } from "../hosts/test-host.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
@@ -7,23 +7,16 @@ import { until } from "../support/until.ts";
 import { GuardedHost } from "./guarded-host.ts";
 import { HostLab } from "./host-lab.ts";
 import { dataDir } from "./lab-host.ts";
-import type { PackageVersion } from "./packages.ts";
 import { awaitCommitments, Writers } from "./writers.ts";
 
 const timeout = 1_800_000;
-/** An upgrade cannot skip a minor version. */
-const versions: readonly PackageVersion[] = ["0.4.0", "0.5.0", "released", "current", "next"];
-
 const skip = await needs(needsLab(), needsKubectl());
 
-t.setTimeout(2 * timeout);
-t.test("upgrades from the last release with node failover", { timeout, skip }, (t) => upgradeFrom(t, "released"));
-t.test("upgrades from 0.4.0 with node failover", { timeout, skip }, (t) => upgradeFrom(t, "0.4.0"));
-
-async function upgradeFrom(t: Test, release: PackageVersion): Promise<void> {
+t.setTimeout(timeout);
+t.test("upgrades from the last release with node failover", { timeout, skip }, async (t) => {
   const lab = await HostLab.of(t);
   const writers = new Writers(lab);
-  const shape = { version: release, prepare: writers.prepare } as const;
+  const shape = { version: "released", prepare: writers.prepare } as const;
   const add = async (name: string, last: number, role: "server" | "agent") =>
     new GuardedHost(await lab.addHost(name, `192.0.2.${last}`, shape), role);
   // With one server, its restart is also an outage of the API, in which guards of both versions release each other.
@@ -39,7 +32,7 @@ async function upgradeFrom(t: Test, release: PackageVersion): Promise<void> {
     await Promise.all(hosts.map(({ name }) => writers.awaitWrite(name)));
     for (const { name } of hosts) t.same(await writers.turns(name), [name], `the pod on ${name} runs on ${when}`);
   };
-  for (const version of versions.slice(versions.indexOf(release) + 1)) {
+  for (const version of ["current", "next"] as const) {
     const deb = await lab.packages.debOf(version);
     await Promise.all(hosts.map((host) => host.install(deb)));
     const pids = await Promise.all(hosts.map((host) => host.guardPid()));
@@ -55,4 +48,4 @@ async function upgradeFrom(t: Test, release: PackageVersion): Promise<void> {
   for (const host of hosts)
     await until(`the end of ${host.name}'s guard`, patienceMs, async () => (await host.guardPid()) === 0 || undefined);
   await expectFirstWriters("without node failover");
-}
+});

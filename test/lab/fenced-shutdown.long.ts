@@ -1,7 +1,7 @@
 // A machine that shuts down gives a fenced pod its image's stop signal and 30 s, although Docker would kill it after 10 s.
 import t from "tap";
 import { needsLab } from "@triarch/lab";
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import { patienceMs } from "../hosts/test-host.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";

@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import t, { type Test } from "tap";
 import { needsLab, type Firewall } from "@triarch/lab";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
@@ -58,8 +58,11 @@ async function repairsAndRemoves(t: Test, runtime: Runtime): Promise<void> {
 
   const variables = { POD: await host.kubectl("get", "pod", "web", "-o", "jsonpath={.metadata.uid}") };
   const hasCpuController = /\bcpu\b/.test(await host.run("cat /sys/fs/cgroup/cgroup.controllers"));
-  // Docker has no CNI folder. Without the controller, the kubelet's own tests cover cgroups.
-  const absent = [...(runtime === "docker" ? ["cniList"] : []), ...(hasCpuController ? [] : ["podCgroups"])];
+  // Docker has no CNI folder, and containerd needs no setting. Without the controller, the kubelet's own tests cover cgroups.
+  const absent = [
+    ...(runtime === "docker" ? ["cniList"] : ["liveRestore"]),
+    ...(hasCpuController ? [] : ["podCgroups"]),
+  ];
   const items = [];
   for (const [id, trial] of Object.entries(trials))
     if (!absent.includes(id)) items.push({ id, trial, intact: await host.run(trial.read, variables) });

@@ -1,6 +1,6 @@
 // For each item of the host inventory that a process repairs: shell scripts that read it, remove it, and put a stale copy in
 // its place. They run on a server with the pod of web-pod.ts, whose uid is $POD.
-import { hostNames, type Keeper, type KeptBy } from "@triarch/machine/internal";
+import { hostNames, type Keeper, type KeptBy } from "@triarch/machine";
 import { dataDir } from "./lab-host.ts";
 
 interface Trial {
@@ -77,6 +77,11 @@ export const trials: Record<Exclude<KeptBy<Keeper>, keyof typeof siteTrials>, Tr
   cniList: file(`/etc/cni/net.d/${hostNames.cniList}`, "s/10.244.0/10.244.77/"),
   shutdownDelay: file(hostNames.logindDropIn, "s/=30/=1/"),
   shutdownOrder: file(hostNames.scopeDropIns.join(" "), "s/triarch/other/"),
+  liveRestore: {
+    read: `cat ${hostNames.dockerConfig}`,
+    remove: `rm ${hostNames.dockerConfig}`,
+    stale: `echo {} >${hostNames.dockerConfig}`,
+  },
   containerLogs: {
     read: "realpath -e /var/log/containers/web_*",
     remove: "rm -r /var/log/containers /var/log/pods",

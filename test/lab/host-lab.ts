@@ -1,8 +1,8 @@
 // A lab whose machines have kubectl, etcdctl and the .deb.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { Lab, type Disk, type LabOptions, type Location, type MachineShape } from "@triarch/lab";
-import { tryCommand } from "@triarch/machine/internal";
+import { SystemdLab, type Disk, type LabOptions, type Location, type MachineShape } from "@triarch/lab";
+import { tryCommand } from "@triarch/machine";
 import type { Test } from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
 import { findKubectl } from "../../tools/test/client-programs.ts";
@@ -16,17 +16,17 @@ export interface HostShape extends Omit<MachineShape, "name"> {
 }
 
 export class HostLab {
-  readonly lab: Lab;
+  readonly lab: SystemdLab;
   readonly packages: Packages;
 
-  constructor(lab: Lab) {
+  constructor(lab: SystemdLab) {
     this.lab = lab;
     this.packages = new Packages(join(lab.folder, "packages"));
   }
 
   /** It ends with the test. If that fails, `.test-results/lab/` gets the machines' logs. */
   static async of(t: Test, options: LabOptions = {}): Promise<HostLab> {
-    const lab = await Lab.create(options);
+    const lab = await SystemdLab.create(options);
     t.teardown(async () => {
       await using _ending = lab;
       const results = join(top, ".test-results/lab", t.name.replaceAll(/\W+/g, "-"));

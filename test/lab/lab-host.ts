@@ -1,8 +1,8 @@
 // A machine of the lab as the reader of the manual has it: a root shell, the package, systemd and the default paths.
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { LabMachine } from "@triarch/lab";
-import { runCommand, tryCommand, type CommandResult } from "@triarch/machine/internal";
+import type { SystemdMachine } from "@triarch/lab";
+import { runCommand, tryCommand, type CommandResult } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { StatusJson } from "../support/cluster.ts";
 
@@ -14,11 +14,11 @@ export function quoted(words: readonly string[]): string {
 }
 
 export class LabHost {
-  readonly machine: LabMachine;
+  readonly machine: SystemdMachine;
   readonly name: string;
   readonly address: string;
 
-  constructor(machine: LabMachine) {
+  constructor(machine: SystemdMachine) {
     this.machine = machine;
     this.name = machine.name;
     this.address = machine.address;

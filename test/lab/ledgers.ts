@@ -1,8 +1,8 @@
 // An application whose only state is a file on the default class: a StatefulSet with a pod on each of three nodes, and a
 // Deployment whose two pods share a claim. Each container first logs what it finds, on its machine and outside any volume.
 import { randomUUID } from "node:crypto";
-import type { Lab } from "@triarch/lab";
-import { localImage } from "@triarch/machine/internal";
+import type { SystemdLab } from "@triarch/lab";
+import { localImage } from "@triarch/machine";
 import { until } from "../support/until.ts";
 import { dataDir, type LabHost } from "./lab-host.ts";
 
@@ -85,7 +85,7 @@ export async function deployLedgers(host: LabHost, namespace: string): Promise<v
 }
 
 /** Writes from the router until the write is acknowledged. @returns the new entry, and all that the ledger has */
-export async function append({ router }: Lab, via: LabHost, name: string): Promise<Ledger & { entry: string }> {
+export async function append({ router }: SystemdLab, via: LabHost, name: string): Promise<Ledger & { entry: string }> {
   const entry = randomUUID();
   const url = `http://${via.address}:${portOf(name)}/cgi-bin/append?${entry}`;
   return until(`${name} to acknowledge a write`, patienceMs, async () => {

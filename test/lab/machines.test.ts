@@ -1,8 +1,8 @@
 // The lab's own promises, without triarch.
 import { existsSync, readFileSync } from "node:fs";
 import t from "tap";
-import { Lab, needsLab, type Disk, type LabMachine } from "@triarch/lab";
-import { runCommand } from "@triarch/machine/internal";
+import { SystemdLab, needsLab, type Disk, type SystemdMachine } from "@triarch/lab";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
@@ -10,14 +10,14 @@ import { until } from "../support/until.ts";
 const timeout = 900_000;
 const options = { timeout, skip: await needsLab() };
 
-async function reaches(from: LabMachine, address: string): Promise<boolean> {
+async function reaches(from: SystemdMachine, address: string): Promise<boolean> {
   return (await from.attempt(`busybox ping -c 1 -W 1 ${address}`)).exitCode === 0;
 }
 
 t.setTimeout(timeout);
 
 t.test("a machine", options, async (t) => {
-  await using lab = await Lab.create({ network: "routed" });
+  await using lab = await SystemdLab.create({ network: "routed" });
   const first = await lab.addMachine({ name: "first", address: "192.0.2.11", runtime: "docker" });
   const prepare = (disk: Disk) => disk.addStallableVolume("data", "64m");
   const second = await lab.addMachine({
@@ -95,7 +95,7 @@ t.test("a machine", options, async (t) => {
 });
 
 t.test("a lab is removed when its owner is killed, also during a stall", options, async (t) => {
-  const program = `const lab = await (await import("@triarch/lab")).Lab.create();
+  const program = `const lab = await (await import("@triarch/lab")).SystemdLab.create();
     const machine = await lab.addMachine({ name: "left", address: "192.0.2.11", canStall: true });
     await machine.disk.stall();
     await machine.run("touch file &> /dev/null &");

@@ -3,7 +3,7 @@ import { existsSync, globSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { serialQueue } from "@triarch/base";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { version as builtVersion } from "@triarch/reporting";
 import type { Version } from "@triarch/scenario";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { needsLab } from "@triarch/lab";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { addOnProgram, needsAddOns } from "../addons/images.ts";
 import { imageOf, postgresContent, postgresHome } from "../addons/operator-installs.ts";

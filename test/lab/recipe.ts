@@ -1,7 +1,7 @@
 // What the recipes share: servers that have the images of a guide, and a reader who follows it.
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import { commitFlags, copyContent, type ImageContent } from "../addons/images.ts";
 import { GuideReader } from "../docs/guide-reader.ts";
 import type { HostLab } from "./host-lab.ts";

@@ -2,7 +2,7 @@
 import { copyFile } from "node:fs/promises";
 import t from "tap";
 import { needsLab, publicGateway } from "@triarch/lab";
-import { withBusyboxArchive } from "@triarch/machine/internal";
+import { withBusyboxArchive } from "@triarch/machine";
 import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { HostLab } from "./host-lab.ts";

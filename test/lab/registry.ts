@@ -4,9 +4,9 @@ import { hash } from "node:crypto";
 import { mkdir, mkdtempDisposable, open, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { publicGateway, type Lab } from "@triarch/lab";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { publicGateway, type SystemdLab } from "@triarch/lab";
+import { hasCommand, runCommand } from "@triarch/machine";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { until } from "../support/until.ts";
 
@@ -32,10 +32,10 @@ export class LabRegistry {
   /** `ADDRESS:PORT` */
   readonly host: string;
   readonly url: string;
-  readonly #lab: Lab;
+  readonly #lab: SystemdLab;
   readonly #folder: string;
 
-  private constructor(lab: Lab, { port = 5000, tls }: RegistryOptions) {
+  private constructor(lab: SystemdLab, { port = 5000, tls }: RegistryOptions) {
     this.host = `${publicGateway}:${port}`;
     this.url = `${tls === undefined ? "http" : "https"}://${this.host}`;
     this.#lab = lab;
@@ -43,7 +43,7 @@ export class LabRegistry {
   }
 
   /** It ends with the lab. */
-  static async start(lab: Lab, options: RegistryOptions = {}): Promise<LabRegistry> {
+  static async start(lab: SystemdLab, options: RegistryOptions = {}): Promise<LabRegistry> {
     const registry = new LabRegistry(lab, options);
     const cwd = registry.#folder;
     const clients = options.tls === "mutual" ? { clientcas: ["ca.crt"] } : {};

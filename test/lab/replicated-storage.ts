@@ -3,7 +3,7 @@ import { copyFile, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { Forecast } from "@triarch/forecast";
 import { needsLab } from "@triarch/lab";
-import { localImage, tryCommand } from "@triarch/machine/internal";
+import { localImage, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { condaPrograms } from "@triarch/test-support";
 import { addOnProgram, imagesIn, needsAddOns, type ImageContent } from "../addons/images.ts";

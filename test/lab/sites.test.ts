@@ -1,22 +1,26 @@
 // The lab's sites, without triarch.
 import t from "tap";
-import { Lab, needsLab, publicGateway, type LabMachine } from "@triarch/lab";
+import { SystemdLab, needsLab, publicGateway, type SystemdMachine } from "@triarch/lab";
 import { until } from "../support/until.ts";
 
 const timeout = 900_000;
 const options = { timeout, skip: await needsLab() };
 
-async function reaches(from: LabMachine, address: string, flags = ""): Promise<boolean> {
+async function reaches(from: SystemdMachine, address: string, flags = ""): Promise<boolean> {
   return (await from.attempt(`busybox ping -c 1 -W 1 ${flags} ${address}`)).exitCode === 0;
 }
 
 /** @returns the address from which the server saw the request */
-async function sourceSeenBy(server: LabMachine, client: LabMachine, address = server.publicAddress): Promise<string> {
+async function sourceSeenBy(
+  server: SystemdMachine,
+  client: SystemdMachine,
+  address = server.publicAddress,
+): Promise<string> {
   const response = await client.run(`curl -sS --retry 5 --retry-connrefused --max-time 5 ${address}/cgi-bin/source`);
   return response.replace(/^\[::ffff:(.*)\]$/, "$1");
 }
 
-async function serve(machine: LabMachine): Promise<void> {
+async function serve(machine: SystemdMachine): Promise<void> {
   await machine.disk.write("www/cgi-bin/source", "#!/bin/sh\necho; echo $REMOTE_ADDR\n", 0o755);
   await machine.run("head -c 100000 /dev/zero > www/large; systemd-run busybox httpd -f -h /root/www");
 }
@@ -24,7 +28,7 @@ async function serve(machine: LabMachine): Promise<void> {
 t.setTimeout(timeout);
 
 t.test("sites", options, async (t) => {
-  await using lab = await Lab.create({
+  await using lab = await SystemdLab.create({
     network: "sites",
     sites: [
       { name: "open", nat: "none" },
@@ -61,7 +65,7 @@ t.test("sites", options, async (t) => {
   });
 
   await t.test("report a small MTU, or drop large packets silently", { timeout }, async (t) => {
-    const download = (from: LabMachine, to: LabMachine) =>
+    const download = (from: SystemdMachine, to: SystemdMachine) =>
       from.attempt(`curl -sS --max-time 2 -o /dev/null ${to.publicAddress}/large`);
     t.equal((await download(open, cloud)).exitCode, 0);
     t.match(await cloud.run(`ip route get ${open.address}; ip link show eth0`), /mtu 1400.*mtu 1500/s);

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { MemoryLimit, needsLab, needsMemoryLimit } from "@triarch/lab";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { blockWith, fromGuide, tokenIn } from "../docs/install-guide.ts";
 import { healthy } from "../hosts/servers.ts";

@@ -1,8 +1,8 @@
 // Runs the tenants' workload with real containers, from a network namespace that reaches the lab's machines.
 // Usage: node tenants-program.ts KUBECONFIG MINUTES. It prints the number of tenants.
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile } from "@triarch/client/internal";
-import { localImage } from "@triarch/machine/internal";
+import { kubeClientFromFile } from "@triarch/client";
+import { localImage } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { runTenants } from "../support/tenants.ts";
 

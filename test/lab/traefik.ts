@@ -1,9 +1,9 @@
 // conda-forge's Traefik, as an image with the name that the setting `ingress` uses.
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { condaPrograms } from "@triarch/test-support";
-import { traefikImage } from "../../libs/kube/apiserver/src/manifests/traefik.ts";
+import { traefikImage } from "../../libs/control/apiserver/src/manifests/traefik.ts";
 import { imageFromBinaries, removeImages } from "../addons/images.ts";
 import { needsContainers } from "../support/requirements.ts";
 import type { HostLab } from "./host-lab.ts";

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Disk } from "@triarch/lab";
-import { hostNames } from "@triarch/machine/internal";
+import { hostNames } from "@triarch/machine";
 import { patienceMs } from "../hosts/test-host.ts";
 import { until } from "../support/until.ts";
 import type { HostShape } from "./host-lab.ts";

@@ -2,7 +2,7 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Disk } from "@triarch/lab";
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import { patienceMs } from "../hosts/test-host.ts";
 import { until } from "../support/until.ts";
 import type { HostLab } from "./host-lab.ts";

@@ -1,5 +1,5 @@
 // The same requests to a cluster of one server, as several identities and from several networks.
-import { createCa, issueCertificate, type KeyPair } from "@triarch/pki/internal";
+import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
 import { type LabHost, quoted } from "../lab/lab-host.ts";
 import { shared } from "./move-site.ts";
 import type { SourceCluster } from "./source-cluster.ts";

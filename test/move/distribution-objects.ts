@@ -1,6 +1,6 @@
 // Objects with the names and marks of those that k3s and kubeadm create, from their documentation and source. Their
 // containers only sleep.
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 
 const system = "kube-system";
 type Metadata = { readonly name: string; readonly namespace?: string } & Record<string, unknown>;

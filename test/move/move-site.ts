@@ -4,7 +4,7 @@ import { cp, mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Test } from "tap";
 import type { Disk } from "@triarch/lab";
-import { localImage, runCommand } from "@triarch/machine/internal";
+import { localImage, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { condaPrograms } from "@triarch/test-support";
 import { commitFlags, copyContent, type ImageContent } from "../addons/images.ts";

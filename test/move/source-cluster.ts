@@ -3,7 +3,7 @@
 // Kubernetes' kubelet, so the node has triarch's kubelet and kube-proxy.
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
-import { createCa, issueCertificate, type KeyPair } from "@triarch/pki/internal";
+import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
 import { condaPrograms } from "@triarch/test-support";
 import { addOnProgram, needsAddOns } from "../addons/images.ts";
 import { patienceMs } from "../hosts/test-host.ts";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { isSetAside } from "@triarch/pool-plan";
+import { isSetAside } from "@triarch/plans";
 import { TestCluster } from "../support/cluster.ts";
 import { poolManifest, poolStatus, untilPoolHas } from "../support/node-pool.ts";
 import { needsKubectl } from "../support/requirements.ts";

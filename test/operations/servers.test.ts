@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { publicKeyPin } from "@triarch/pki/internal";
+import { LightLab } from "@triarch/lab";
+import { publicKeyPin } from "@triarch/pki";
 import { Installation, laterVersion } from "../hosts/installation.ts";
-import { Lab } from "../hosts/lab.ts";
+import { addHost } from "../hosts/light-host.ts";
 import { formCluster, healthy } from "../hosts/servers.ts";
 import { patienceMs, type TestHost } from "../hosts/test-host.ts";
 import { must } from "../support/cluster.ts";
@@ -55,10 +56,9 @@ t.setTimeout(options.timeout);
 t.test("operations on three servers", options, async (t) => {
   const installation = await Installation.create();
   t.teardown(() => installation.remove());
-  const lab = new Lab();
+  const lab = await LightLab.create();
   t.teardown(() => lab.destroy());
-  await lab.addRouter();
-  const add = (number: number) => lab.addHost(`s${number}`, `192.0.2.1${number}`, installation.program);
+  const add = (number: number) => addHost(lab, `s${number}`, `192.0.2.1${number}`, installation.program);
   const servers = [await add(1), await add(2), await add(3)] as const;
   const [s1, s2, s3] = servers;
   await formCluster(servers, () => flags, "--virtual-ip", virtualIp, "--server-replace-after", "15s");
@@ -109,7 +109,7 @@ t.test("operations on three servers", options, async (t) => {
   await standby.start("server", "--join", s1.address, "--token", token, "--standby", ...flags);
   const lost = await holderAmong(servers);
   const survivors = [...servers.filter((server) => server !== lost), standby];
-  await lab.unplug(lost);
+  await lab.machine(lost.name).unplug();
   await lost.crash();
 
   await t.test("the virtual IP moves when its holder loses power", async (t) => {

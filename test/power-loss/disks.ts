@@ -12,7 +12,7 @@
  */
 import { mkdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { hasCommand, runCommand, tryCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const imageBytes = 256 * 1024 * 1024;

@@ -1,10 +1,10 @@
-/** One member of a replicated store, as a master runs it, in its own process so that it can be stopped and killed. */
+/** One member of a replicated store, as a server runs it, in its own process so that it can be stopped and killed. */
 import { utf8, utf8Text } from "@triarch/base";
 import { EventType, type Event } from "@triarch/etcd-proto";
-import { EtcdServerError, type EtcdServer, type RunningStore } from "@triarch/etcd-server/internal";
+import { EtcdServerError, type EtcdServer, type RunningStore } from "@triarch/etcd-server";
 import { MvccError } from "@triarch/mvcc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
+import { createLogger } from "@triarch/telemetry";
 import {
   markOf,
   type Change,

@@ -1,5 +1,5 @@
 /** The JSON messages between a test and a member process, sent over the IPC channel of `fork`. */
-import type { InitialMember } from "@triarch/etcd-server/internal";
+import type { InitialMember } from "@triarch/etcd-server";
 
 export interface MemberConfig {
   readonly name: string;

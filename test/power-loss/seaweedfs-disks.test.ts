@@ -3,7 +3,7 @@ import { mkdir, readdir, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { assertDefined } from "@triarch/base";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { runProgram } from "../support/command.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";

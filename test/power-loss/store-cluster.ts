@@ -1,5 +1,5 @@
 /** Three members of one store, each a process with its own data directory, and the checks to run after a crash. */
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 import type { Ledger } from "./ledger.ts";
 import { MemberProcess, NoResponse } from "./member-process.ts";
 import type { MemberResponse, MemberConfig, MemberRequest } from "./protocol.ts";

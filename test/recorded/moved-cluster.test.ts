@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { childOf, isObject, type JsonObject, listAt, type MutableObject, objectAt } from "@triarch/apimachinery";
-import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
-import { restoreIntoDataDir } from "@triarch/etcd-server/internal";
+import { adminToken, standaloneServer, startApiServer } from "@triarch/apiserver";
+import { restoreMember } from "@triarch/etcd-server";
 import { request } from "undici";
 import { systemPlatform as platform } from "@triarch/platform";
 
@@ -46,27 +46,27 @@ t.test("a real cluster of 1.37 moves in", { timeout: 55_000 }, (t) => moveIn(t, 
 async function moveIn(t: Test, recording: string): Promise<void> {
   const dataDir = await mkdtemp(join(tmpdir(), "moved-cluster-"));
   t.teardown(() => rm(dataDir, { recursive: true, force: true }));
-  const options = await standaloneMaster({
-    dataDir,
-    port: 0,
-    token,
-    secure: false,
-    serviceCidr: "10.96.0.0/16",
-    logLevels: "silent",
-  });
-  await restoreIntoDataDir(
+  const options = await standaloneServer(
     {
-      file: recordedFile(`${recording}/snapshot.db`),
-      dataDir: options.dataDir,
-      members: options.initialCluster.map(({ name, peerUrl }) => ({ name, peerUrls: [peerUrl] })),
-      clusterToken: options.clusterToken,
-      bumpRevision: 0,
+      dataDir,
+      port: 0,
+      token,
+      secure: false,
+      serviceCidr: "10.96.0.0/16",
+      logLevels: "silent",
     },
     { platform },
   );
-  const master = await startApiServer({ ...options, tokens: [adminToken(token)] });
-  t.teardown(() => master.close());
-  const url = `http://127.0.0.1:${master.addresses[0]?.port}`;
+  await restoreMember(platform, {
+    file: recordedFile(`${recording}/snapshot.db`),
+    dataDir: options.dataDir,
+    members: options.initialCluster.map(({ name, peerUrl }) => ({ name, peerUrls: [peerUrl] })),
+    clusterToken: options.clusterToken,
+    bumpRevision: 0,
+  });
+  const server = await startApiServer({ ...options, tokens: [adminToken(token)] });
+  t.teardown(() => server.close());
+  const url = `http://127.0.0.1:${server.addresses[0]?.port}`;
   const get = async (path: string): Promise<JsonObject> => {
     const response = await request(url + path, { headers: { authorization: `Bearer ${token}` } });
     return (await response.body.json().catch(() => ({}))) as JsonObject;

@@ -5,7 +5,7 @@ import { readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import t from "tap";
-import { findLivingServer } from "@triarch/enrollment";
+import { findLivingServer } from "@triarch/cluster-api";
 import { systemPlatform as platform } from "@triarch/platform";
 import { configMaps } from "../hosts/servers.ts";
 import { TestHost } from "../hosts/test-host.ts";

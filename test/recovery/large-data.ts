@@ -64,7 +64,7 @@ export class LargeData {
   }
 
   /** Creates the objects from the index `first` on. */
-  async write(api: MasterApi, first = 0): Promise<void> {
+  async write(api: ServerApi, first = 0): Promise<void> {
     await api.create("/api/v1/namespaces", { metadata: { name: "large" } });
     let next = first;
     const write = async (): Promise<void> => {
@@ -80,15 +80,15 @@ export class LargeData {
 /** What a stored row has beside the value: its keys, and the object's metadata. */
 const overheadBytes = 500;
 
-/** Connections to one master, as the cluster's administrator. */
-export class MasterApi implements AsyncDisposable {
+/** Connections to one server, as the cluster's administrator. */
+export class ServerApi implements AsyncDisposable {
   readonly #pool: Pool;
 
   private constructor(pool: Pool) {
     this.#pool = pool;
   }
 
-  static async connect(cluster: TestCluster, url: string): Promise<MasterApi> {
+  static async connect(cluster: TestCluster, url: string): Promise<ServerApi> {
     const config = parse(await cluster.readText("kubeconfig")) as {
       clusters: { cluster: Record<string, string> }[];
       users: { user: Record<string, string> }[];
@@ -97,7 +97,7 @@ export class MasterApi implements AsyncDisposable {
     const [ca, cert, key] = ["certificate-authority", "client-certificate", "client-key"].map((name) =>
       Buffer.from(fields[`${name}-data`] ?? "", "base64"),
     );
-    return new MasterApi(new Pool(url, { connect: { ca, cert, key }, connections: writers }));
+    return new ServerApi(new Pool(url, { connect: { ca, cert, key }, connections: writers }));
   }
 
   /** @throws Error unless the response is 200 */

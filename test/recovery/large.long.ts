@@ -1,16 +1,16 @@
-// Three masters that hold many Secrets and ConfigMaps: their memory, and every operation whose time grows with the store.
+// Three servers that hold many Secrets and ConfigMaps: their memory, and every operation whose time grows with the store.
 // TRIARCH_LARGE_MB sets the stored size. 1900, just below the default quota, needs 10 GB of memory and 25 GB of disk.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { StatusJson } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
-import { LargeData, largeKinds, largePath, MasterApi, residentMemory } from "./large-data.ts";
+import { LargeData, largeKinds, largePath, ServerApi, residentMemory } from "./large-data.ts";
 import { scratchCluster } from "./runbook.ts";
 
 const storedBytes = Number(process.env["TRIARCH_LARGE_MB"] ?? 400) * 1e6;
 /** Below 400 MB, buffers of a fixed size outweigh the data. */
-const masterGrowthBytesMax = 1.5 * Math.max(storedBytes, 400e6);
+const serverGrowthBytesMax = 1.5 * Math.max(storedBytes, 400e6);
 const data = new LargeData(storedBytes);
 /** The controller manager holds the name and owners of each object, and the scheduler nothing. */
 const componentGrowthBytesMax = 40e6 + 2_000 * data.count;
@@ -53,10 +53,10 @@ function healthy(): Promise<StatusJson> {
   });
 }
 
-/** Every master becomes ready, serves the last objects at once, and loads its caches. */
+/** Every server becomes ready, serves the last objects at once, and loads its caches. */
 async function requireServing(t: Test): Promise<void> {
   for (const { name, apiUrl } of (await healthy()).members) {
-    await using api = await MasterApi.connect(cluster, apiUrl);
+    await using api = await ServerApi.connect(cluster, apiUrl);
     for (const index of [data.count - 2, data.count - 1]) {
       const path = `${largePath(data.kindOf(index))}/o${index}`;
       const object = await until(name, timeoutMs, () => api.get<List["items"][number]>(path));
@@ -76,7 +76,7 @@ async function requireMemory(t: Test): Promise<void> {
   const growth = async () =>
     [...(await residentMemory(cluster))].map(([name, { nowBytes, peakBytes }]) => {
       const idleBytes = idleBytesOf(name);
-      const bytesMax = /^m\d/.test(name) ? masterGrowthBytesMax : componentGrowthBytesMax;
+      const bytesMax = /^m\d/.test(name) ? serverGrowthBytesMax : componentGrowthBytesMax;
       return { name, bytes: nowBytes - idleBytes, peakBytes: peakBytes - idleBytes, bytesMax };
     });
   // Garbage is collected when a process has become idle.
@@ -108,7 +108,7 @@ async function expecting(t: Test, expected: { elections: number; killed?: string
   );
 }
 
-/** Checks that a master's log has no long silence between `sinceMs` and the line that says it is serving. */
+/** Checks that a server's log has no long silence between `sinceMs` and the line that says it is serving. */
 async function requireProgress(t: Test, name: string, sinceMs: number): Promise<void> {
   const lines = (await logOf(name)).filter(({ time }) => Date.parse(time) >= sinceMs);
   const untilServing = lines.slice(0, lines.findIndex(({ msg }) => msg === "serving the Kubernetes API") + 1);
@@ -144,7 +144,7 @@ async function restore(t: Test): Promise<void> {
 step(`loading ${data.count} objects`, async (t) => {
   await data.writeSnapshot(snapshot, seededCount);
   await restore(t);
-  await using api = await MasterApi.connect(cluster, leaderOf(await healthy())?.apiUrl ?? "");
+  await using api = await ServerApi.connect(cluster, leaderOf(await healthy())?.apiUrl ?? "");
   await expecting(t, { elections: 0 }, () => data.write(api, seededCount));
   await requireMemory(t);
 });
@@ -173,7 +173,7 @@ step("the cluster is restored", async (t) => {
   await restore(t);
   await expecting(t, { elections: 0 }, () => Promise.resolve());
   await requireMemory(t);
-  await using api = await MasterApi.connect(cluster, leaderOf(await healthy())?.apiUrl ?? "");
+  await using api = await ServerApi.connect(cluster, leaderOf(await healthy())?.apiUrl ?? "");
   let intact = 0;
   for (const kind of largeKinds) {
     let next: string | undefined = "";

@@ -1,9 +1,9 @@
 // Agents that joined after the restored point: with a later state, and after a restore that has only a bundle.
 import assert from "node:assert/strict";
-import { readFile, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths, readTls } from "@triarch/host-files/internal";
+import { clusterPaths, readTls } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
 import { request } from "../hosts/port-access.ts";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
@@ -60,19 +60,15 @@ t.test("agents that joined after the restored point", { timeout, skip: await nee
   t.ok(await isServed(member), "the remedy works");
   await eventually("the end of the problem", async () => assert.doesNotMatch(await problems(), /agent member/));
 
-  // A restore by 0.5.0 left such an agent with a Node and without a record.
+  // As after a restore to a time when another machine's Node had that name.
   await s1.kubectl("delete", "secret", "-n", "kube-system", "triarch-host-member");
   await eventually("the problem", async () =>
     assert.match(await problems(), /agent member .*kubectl delete node member/),
   );
-  t.ok(await isServed(member), "an upgrade does not cut it off");
-  await t.resolves(
-    eventually("the API server's warning", async () =>
-      assert.match(await readFile(join(s1.dataDir, "logs/apiserver.log"), "utf8"), /host member has no record/),
-    ),
-  );
+  t.notOk(await isServed(member), "a Node of its name does not admit it");
   await member.stop();
   t.match(await member.try(...(await joining())), { exitCode: 1, stderr: "kubectl delete node member" });
   await s1.kubectl("delete", "node", "member");
-  await t.resolves(eventually("its removal", async () => assert.equal(await isServed(member), false)));
+  await member.start(...(await joining()));
+  t.ok(await isServed(member), "the remedy works");
 });

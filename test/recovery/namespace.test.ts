@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import t from "tap";
 import type { PersistentVolume, PersistentVolumeClaim, Secret } from "@triarch/apimachinery";
 import { systemPlatform as platform } from "@triarch/platform";
-import { restoreNamespace } from "@triarch/recovery/internal";
+import { restoreNamespace } from "@triarch/recovery";
 import { TestCluster } from "../support/cluster.ts";
 import { needsHelm } from "../support/requirements.ts";
 import { until } from "../support/until.ts";

@@ -10,7 +10,7 @@ const cluster = await scratchCluster(t, 23_200);
 const BACKUP = cluster.file("s.db");
 await cluster.up();
 
-t.test("an undecodable row of any resource stops no master, and can be found and deleted", async (t) => {
+t.test("an undecodable row of any resource stops no server, and can be found and deleted", async (t) => {
   const stored = resources.filter(({ verbs }) => verbs.includes("watch"));
   const keys = new Set([
     ...stored.map(({ storagePrefix, namespaced }) => `${storagePrefix}/${namespaced ? "kube-system/" : ""}broken`),
@@ -24,7 +24,7 @@ t.test("an undecodable row of any resource stops no master, and can be found and
   must("del", await cluster.etcdctl(["del", "/registry/priorityclasses/system-node-critical"]));
   t.equal(await restarts(), 0);
   await cluster.kill("m1");
-  await until("the restarted master", 60_000, () => kubectl(cluster, "get --raw /readyz"));
+  await until("the restarted server", 60_000, () => kubectl(cluster, "get --raw /readyz"));
   t.match(await kubectl(cluster, "get --raw /apis"), "APIGroupList");
   const { stdout } = await cluster.triarch(["snapshot", "check", "-o", "json"]);
   t.same(

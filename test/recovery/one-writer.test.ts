@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";
 

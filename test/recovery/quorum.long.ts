@@ -1,17 +1,17 @@
 import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { liveRows, memberDataDir, salvageMember } from "@triarch/etcd-server/internal";
+import { liveRows, memberDataDir, salvageMember } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { nodeWalDisk, openWal, verifyWal } from "@triarch/wal/internal";
-import { openSnapshot } from "@triarch/recovery/internal";
+import { nodeWalDisk, openWal, verifyWal } from "@triarch/wal";
+import { openSnapshot } from "@triarch/recovery";
 import { until } from "../support/until.ts";
 import { configMaps, exerciseWrites, kubectl, scratchCluster, whileDown } from "./runbook.ts";
 
 t.setTimeout(600_000);
 const cluster = await scratchCluster(t, 23_400, 3);
 const DIR = cluster.dataDir;
-const masters = ["m1", "m2", "m3"];
+const servers = ["m1", "m2", "m3"];
 const written: string[] = [];
 const wipe = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
@@ -45,7 +45,7 @@ async function stateOf(name: string) {
 
 await cluster.up();
 
-for (const survivor of masters) {
+for (const survivor of servers) {
   t.test(`only ${survivor} survives`, async (t) => {
     written.push(survivor);
     await kubectl(cluster, `create configmap ${survivor}`);
@@ -53,7 +53,7 @@ for (const survivor of masters) {
     await kubectl(cluster, `get configmap ${survivor} --server https://127.0.0.1:${23_400 + written.length}`);
     await cluster.mustTriarch(["down"]);
     t.match((await cluster.triarch(["recover", "--yes"])).stderr, "a quorum is intact");
-    for (const lost of masters.filter((name) => name !== survivor))
+    for (const lost of servers.filter((name) => name !== survivor))
       await rename(join(DIR, lost), cluster.file(`${lost}-${survivor}`));
     t.match(await whileDown(cluster, ["recover", "--yes"]), `rebuilt from ${survivor}`);
     t.same(await configMaps(cluster), written);
@@ -63,15 +63,15 @@ for (const survivor of masters) {
 
 t.test("a power cut leaves a gap in the last write of every WAL", async (t) => {
   await cluster.mustTriarch(["down"]);
-  for (const name of masters) await appendWithGap(memberDataDir(join(DIR, name)).log);
+  for (const name of servers) await appendWithGap(memberDataDir(join(DIR, name)).log);
   const output = await whileDown(cluster, ["recover", "--yes"]);
   t.equal(output.match(/\.wal is damaged at byte/g)?.length, 3);
   t.same(await configMaps(cluster), written);
   await exerciseWrites(cluster);
 });
 
-t.test("a master that returns with its old disk is not started on it, and rejoins", async (t) => {
-  // Looked up first, because the supervisor stops a master whose disk has changed.
+t.test("a server that returns with its old disk is not started on it, and rejoins", async (t) => {
+  // Looked up first, because the supervisor stops a server whose disk has changed.
   const { pid } = (await cluster.status()).processes.find(({ name }) => name === "m2")!;
   await rename(join(DIR, "m2"), cluster.file("current"));
   await rename(cluster.file("m2-m1"), join(DIR, "m2"));

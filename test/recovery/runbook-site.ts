@@ -15,7 +15,7 @@ const revoked = ["bob", "s3"];
 /** s1 and a1 each run a pod with a volume, in a namespace of the node's name. s3 is the server that gets removed. */
 type Hosts = Readonly<Record<"s1" | "s2" | "s3" | "a1", LabHost>>;
 
-export class Site {
+export class RunbookSite {
   readonly hosts: Hosts;
   /** The value of each Secret, and the content of each volume's file. */
   readonly #content = randomUUID();
@@ -25,7 +25,7 @@ export class Site {
   }
 
   /** Three servers and an agent, with default settings and a virtual IP. */
-  static async install(lab: HostLab): Promise<Site> {
+  static async install(lab: HostLab): Promise<RunbookSite> {
     const s1 = await lab.addHost("s1", "192.0.2.11");
     const s2 = await lab.addHost("s2", "192.0.2.12");
     const s3 = await lab.addHost("s3", "192.0.2.13");
@@ -38,7 +38,7 @@ export class Site {
       install(s3, `server ${joining}`),
       install(a1, `agent ${joining}`),
     ]);
-    const site = new Site({ s1, s2, s3, a1 });
+    const site = new RunbookSite({ s1, s2, s3, a1 });
     for (const user of ["alice", "bob"])
       await a1.machine.disk.write(user, await s1.triarch("kubeconfig", "--user", user, "--group", "system:masters"));
     await Promise.all([site.#deploy(s1), site.#deploy(a1)]);

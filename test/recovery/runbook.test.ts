@@ -11,7 +11,7 @@ import { dataDir, type LabHost } from "../lab/lab-host.ts";
 import { needs, needsEtcdctl, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
 import { Runbook } from "./procedures.ts";
-import { Site, virtualIp } from "./runbook-site.ts";
+import { RunbookSite, virtualIp } from "./runbook-site.ts";
 
 const timeout = 1_200_000;
 const runbook = new Runbook("recovery-key.md", "copy-and-import.md");
@@ -39,7 +39,7 @@ t.test("no procedure uses a command of local clusters", async (t) => {
 
 t.test("the runbook", { timeout, skip }, async (t) => {
   const lab = await HostLab.of(t);
-  const site = await Site.install(lab);
+  const site = await RunbookSite.install(lab);
   const { s1, s2, a1 } = site.hosts;
   const [s4, s5] = await Promise.all([lab.addHost("s4", "192.0.2.14"), lab.addHost("s5", "192.0.2.15")]);
   const servers = [s1, s2, s4];

@@ -11,8 +11,8 @@ export async function whileDown(cluster: TestCluster, args: readonly string[]): 
 }
 
 /** A stopped cluster without workers that is removed after the test. */
-export async function scratchCluster(t: Test, basePort: number, masters = 1): Promise<TestCluster> {
-  const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters, workers: 0 });
+export async function scratchCluster(t: Test, basePort: number, servers = 1): Promise<TestCluster> {
+  const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters: servers, workers: 0 });
   t.teardown(() => cluster.destroy());
   return cluster;
 }

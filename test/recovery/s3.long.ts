@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CreateBucketCommand } from "@aws-sdk/client-s3";
 import t from "tap";
-import { openS3Folder } from "@triarch/backup-io";
+import { openS3Folder } from "@triarch/backups";
 import { systemPlatform as platform } from "@triarch/platform";
 import { until } from "../support/until.ts";
 import { credentialsText, seaweedClient, startSeaweed, withoutSeaweed } from "./seaweed.ts";

@@ -3,8 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { S3Client } from "@aws-sdk/client-s3";
-import { freePort } from "@triarch/test-ports";
-import { condaPrograms } from "@triarch/test-support";
+import { condaPrograms, freePort } from "@triarch/test-support";
 import { startProgram } from "../support/command.ts";
 
 const bin = await condaPrograms("seaweedfs");

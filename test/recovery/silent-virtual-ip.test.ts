@@ -2,21 +2,21 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { Lab, needsLab } from "../hosts/lab.ts";
+import { LightLab } from "@triarch/lab";
+import { addHost } from "../hosts/light-host.ts";
 import { patienceMs } from "../hosts/test-host.ts";
-import { needs, needsKubectl } from "../support/requirements.ts";
+import { needs, needsKubectl, needsNamespaces } from "../support/requirements.ts";
 
 const timeout = 300_000;
 
 t.setTimeout(timeout);
 t.test(
   "a server names only an address that responds",
-  { timeout, skip: await needs(needsLab(), needsKubectl()) },
+  { timeout, skip: await needs(needsNamespaces(), needsKubectl()) },
   async (t) => {
-    const lab = new Lab();
+    const lab = await LightLab.create();
     t.teardown(() => lab.destroy());
-    await lab.addRouter();
-    const [old, rebuilt] = [await lab.addHost("s1", "192.0.2.11"), await lab.addHost("s2", "198.51.100.12")];
+    const [old, rebuilt] = [await addHost(lab, "s1", "192.0.2.11"), await addHost(lab, "s2", "198.51.100.12")];
     const [bundle, key] = [join(old.folder, "bundle"), join(old.folder, "key")];
     await old.start("server", "--cluster-init", "--runtime", "hollow", "--virtual-ip", "192.0.2.100");
     t.match((await old.run("ip", "address")).stdout, "192.0.2.100", "it is ready once it holds the address");

@@ -4,7 +4,7 @@ import { mkdir, mkdtempDisposable, readdir, rename, rm, symlink } from "node:fs/
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/host-files/internal";
+import { hostPaths, observeStore, requireDataDirectory, writeHostSpec } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
 import { patienceMs, TestHost } from "../hosts/test-host.ts";
 import { needsKubectl } from "../support/requirements.ts";

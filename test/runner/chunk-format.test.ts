@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { buildSync } from "esbuild";
 import t, { type Test } from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { chunkScript, entryModule } from "../../tools/build/chunk-format.ts";
 import { loaderEntry } from "../../tools/build/entries.ts";

@@ -5,7 +5,7 @@ import { readdirSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { summary } from "../../tools/test/outcome.ts";
 import { runTestFile } from "../../tools/test/run-test-file.ts";

@@ -1,6 +1,6 @@
 // Which lines of the operations no simulated scenario has reached.
 import { join, resolve } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const top = resolve(import.meta.dirname, "../..");
@@ -8,7 +8,11 @@ const top = resolve(import.meta.dirname, "../..");
 export const coverageFolder = join(top, ".test-results/scenario-coverage");
 
 /** The console, the drills and local clusters are not simulated. */
-const excluded = ["libs/ops/{console,console-model,drill,local-cluster}/**", "libs/ops/supervisor/src/faults/**"];
+const excluded = [
+  "libs/ops/{console,console-model,drill}/**",
+  "libs/ops/host/src/local/**",
+  "libs/ops/supervisor/src/faults/**",
+];
 
 export function coverageReport(): Promise<string> {
   const files = [

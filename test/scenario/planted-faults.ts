@@ -23,7 +23,13 @@ const recoveryWriter = "backups/src/controller/recovery-writer";
 export const releasedFaults: readonly PlantedFault[] = [
   {
     name: "a copy keeps the virtual IP",
-    edits: [edit("recovery/src/copy/classification", '"virtual-ip": "omitted"', '"virtual-ip": "copied"')],
+    edits: [
+      edit(
+        "recovery/src/copy/copy-configuration",
+        "settingTable[name].inCopy",
+        'settingTable[name].inCopy || name === "virtual-ip"',
+      ),
+    ],
     rounds: 1,
     scenario: /cluster/,
     finding: /promise 7 .*virtual IP/,
@@ -66,7 +72,7 @@ export const releasedFaults: readonly PlantedFault[] = [
   {
     name: "a server that was removed through the etcd port gets new certificates",
     edits: [
-      edit("cluster-controllers/src/keys/removed-servers", "await this.#removeHosts(pass, orphaned);", ""),
+      edit("host/src/controllers/keys/removed-servers", "await this.#removeHosts(pass, orphaned);", ""),
       edit("host/src/join/join-service", 'if (record.role === "server") throw notRegistered();', ""),
     ],
     rounds: 1,
@@ -117,7 +123,7 @@ export const releasedFaults: readonly PlantedFault[] = [
     name: "a removed server that has missed a CA rotation gets no remedy",
     edits: [
       edit("host/src/reconcile/observer", "otherCasAt: news?.otherCasAt,", ""),
-      edit("host/src/run/rejoin", "const otherCasAt = await", "const otherCasAt = undefined; await"),
+      edit("host/src/run/enroll/rejoin", "const otherCasAt = await", "const otherCasAt = undefined; await"),
     ],
     rounds: 2,
     scenario: /remove .*\n.*rotate keys=ca/,
@@ -125,7 +131,7 @@ export const releasedFaults: readonly PlantedFault[] = [
   },
   {
     name: "a replaced recovery key stays a recipient of the backups",
-    edits: [edit("backup-io/src/replaced-keys", "key?.retired?.includes(named) === true", "false")],
+    edits: [edit("backups/src/io/replaced-keys", "key?.retired?.includes(named) === true", "false")],
     rounds: 1,
     scenario: /replace-recovery-key keep=\w+ schedule=(before|both)/,
     finding: /promise 8 .*replaced recovery key/,

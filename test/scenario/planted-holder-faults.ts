@@ -57,7 +57,7 @@ export const holderFaults: readonly PlantedFault[] = [
     "a removed agent keeps its pods",
     /failover=false pace=slow.*\ndelete-node state=running/s,
     {
-      file: "libs/ops/host-plan/src/host/plan-removal.ts",
+      file: "libs/ops/plans/src/host/plan-removal.ts",
       search: "observed.isRemoved === true",
       replacement: "false",
     },
@@ -67,7 +67,7 @@ export const holderFaults: readonly PlantedFault[] = [
     "a removed server exits and leaves its pods",
     /standby=false .*failover=false pace=slow.*\nreplace-server/s,
     {
-      file: "libs/ops/host-plan/src/host/plan-removal.ts",
+      file: "libs/ops/plans/src/host/plan-removal.ts",
       search: 'membership.kind === "removed"',
       replacement: "false",
     },

@@ -1,7 +1,7 @@
 // Samples the containers of a machine in the lab from outside, so it also sees one that is cut off.
 import { readFile } from "node:fs/promises";
 import { systemClock } from "@triarch/base";
-import type { LabMachine } from "@triarch/lab";
+import type { SystemdMachine } from "@triarch/lab";
 import type { Activity } from "@triarch/scenario";
 
 /** By an id that a restart changes. */
@@ -11,12 +11,12 @@ const hollowLine = /"pod":"[\w-]+\/([\w-]+)".*"(started|stopped) a hollow contai
 const sigkillMask = 0x100n;
 
 export class RealActivities {
-  readonly #machine: LabMachine;
+  readonly #machine: SystemdMachine;
   readonly #isHollow: boolean;
   readonly #activities: (Activity & { readonly id: string })[] = [];
   #sampling: Promise<readonly Activity[]> | undefined;
 
-  constructor(machine: LabMachine, isHollow: boolean) {
+  constructor(machine: SystemdMachine, isHollow: boolean) {
     this.#machine = machine;
     this.#isHollow = isHollow;
   }

@@ -1,7 +1,7 @@
 // SeaweedFS, behind a relay on the gateway that can drop its connections.
 import { connect, createServer, type Socket } from "node:net";
 import { pipeline } from "node:stream";
-import type { Disk, Lab } from "@triarch/lab";
+import type { Disk, SystemdLab } from "@triarch/lab";
 import { formatScenario, type Bucket, type Scenario, type Undo } from "@triarch/scenario";
 import { bucketPort, gateway } from "./gateway.ts";
 
@@ -19,7 +19,7 @@ export class RealBucket implements Bucket {
   #isUp = true;
 
   /** It runs until the lab ends. */
-  async start(lab: Lab): Promise<void> {
+  async start(lab: SystemdLab): Promise<void> {
     // Loading these installs SeaweedFS, which most scenarios do not need.
     const { credentialsText } = await import("../recovery/seaweed.ts");
     const { startBucket } = await import("../lab/bucket.ts");

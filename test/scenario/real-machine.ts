@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { assert } from "@triarch/base";
 import { home, type Disk } from "@triarch/lab";
 import type { Activity, Fault, HostProgram, Machine, Process, Topology, Undo, Version } from "@triarch/scenario";
-import { faketimeEnvironment } from "@triarch/supervisor/internal";
+import { faketimeEnvironment } from "@triarch/supervisor";
 import type { LabHost } from "../lab/lab-host.ts";
 import type { Packages } from "../lab/packages.ts";
 import { isCommandOf } from "./host-programs.ts";

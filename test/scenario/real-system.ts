@@ -1,4 +1,4 @@
-import type { LabMachine } from "@triarch/lab";
+import type { SystemdMachine } from "@triarch/lab";
 import type { OperatingSystem, SystemService, Topology, Undo } from "@triarch/scenario";
 
 /** Not every machine has nft, and it does not reach the legacy tables. A restore of an empty table deletes its chains. */
@@ -11,10 +11,14 @@ if command -v nft; then nft flush ruleset; fi`;
 export class RealSystem implements OperatingSystem {
   readonly reboot: OperatingSystem["reboot"];
   readonly shell: OperatingSystem["shell"];
-  readonly #machine: LabMachine;
+  readonly #machine: SystemdMachine;
   readonly #topology: Topology;
 
-  constructor(machine: LabMachine, topology: Topology, { reboot, shell }: Pick<OperatingSystem, "reboot" | "shell">) {
+  constructor(
+    machine: SystemdMachine,
+    topology: Topology,
+    { reboot, shell }: Pick<OperatingSystem, "reboot" | "shell">,
+  ) {
     this.#machine = machine;
     this.#topology = topology;
     this.reboot = reboot;

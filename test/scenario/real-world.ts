@@ -2,7 +2,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { assert, systemClock, systemTimers } from "@triarch/base";
-import { home, hostPackages, Lab, type Disk, type Software } from "@triarch/lab";
+import { home, hostPackages, SystemdLab, type Disk, type Software } from "@triarch/lab";
 import { systemPlatform } from "@triarch/platform";
 import type { Scenario, World } from "@triarch/scenario";
 import { portsServing } from "../hosts/port-access.ts";
@@ -33,7 +33,7 @@ function stallsDisks({ rounds }: Scenario): boolean {
 
 export async function createRealWorld(scenario: Scenario, results: string): Promise<World & AsyncDisposable> {
   const { topology } = scenario;
-  const lab = await Lab.create({ network: topology.network, isRouter: true });
+  const lab = await SystemdLab.create({ network: topology.network, isRouter: true });
   const hosts = new HostLab(lab);
   const providers = join(lab.folder, "providers");
   const shared = join(lab.folder, "shared");

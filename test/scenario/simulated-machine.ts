@@ -4,7 +4,7 @@ import { assert } from "@triarch/base";
 import { version as builtVersion } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import type { Activity, Fault, HostProgram, Machine, Process, Undo, Version } from "@triarch/scenario";
-import { installationFolder } from "@triarch/supervisor/internal";
+import { installationFolder } from "@triarch/supervisor";
 import type { Computer } from "@triarch/world";
 import { main } from "../../apps/triarch/src/cli/run.ts";
 import { isCommandOf } from "./host-programs.ts";

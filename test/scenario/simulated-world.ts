@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { generateAgeKey } from "@triarch/backup-io";
+import { generateAgeKey } from "@triarch/backups";
 import { assert, messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { World } from "@triarch/scenario";

@@ -1,10 +1,10 @@
 // Devices, claims and their controllers for the scheduler's tests. A group of nodes has its own driver and class.
 import type { Device, DeviceClassSpec, ExactDeviceRequest, Pod, PodSpec } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { createEventRecorder, resourceRefs } from "@triarch/client/internal";
+import { createEventRecorder, resourceRefs } from "@triarch/client";
 import type { Claim } from "@triarch/device-allocation";
 import { systemPlatform } from "@triarch/platform";
-import { Registry, silentLogger } from "@triarch/telemetry/internal";
+import { Registry, silentLogger } from "@triarch/telemetry";
 import { SharedInformers } from "../../apps/controller-manager/src/controller.ts";
 import {
   claimReleaseController,

@@ -16,11 +16,12 @@ import {
   type KubeClient,
   kubeClientFromFile,
   type KubeObject,
+  objectKey,
   type ResourceRef,
   resourceRefs,
-} from "@triarch/client/internal";
+  splitKey,
+} from "@triarch/client";
 import { type Claim, DeviceInventory, isReservedForPod, podClaimKeys } from "@triarch/device-allocation";
-import { objectKey, splitKey } from "@triarch/informer/internal";
 import { systemPlatform as platform } from "@triarch/platform";
 import { ClusterCache, emptyListers, Planner } from "@triarch/scheduling";
 import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";

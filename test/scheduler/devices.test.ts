@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { type Pod, timeText } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { type KubeClient, resourceRefs, TransportError } from "@triarch/client/internal";
+import { type KubeClient, resourceRefs, TransportError } from "@triarch/client";
 import type { Claim } from "@triarch/device-allocation";
 import { until } from "../support/until.ts";
 import {

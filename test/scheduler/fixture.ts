@@ -1,11 +1,11 @@
 // A real API server, and schedulers in this process whose binding requests a test can disturb.
 import type { Pod, PodSpec } from "@triarch/apimachinery";
 import { seededRng, systemClock, systemTimers } from "@triarch/base";
-import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/client/internal";
+import { type KubeClient, kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { defaultProfile } from "@triarch/scheduling";
-import { Registry, silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { Registry, silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { Scheduler } from "../../apps/scheduler/src/scheduler.ts";
 import { until } from "../support/until.ts";
 import { startTestApiServer } from "../../apps/triarch/src/testing/index.ts";

@@ -5,11 +5,11 @@ import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertDefined, seededRng, systemClock as clock } from "@triarch/base";
-import { createKubeClient, loadKubeconfig } from "@triarch/client/internal";
-import { issueCertificate, keyPairPaths, readKeyPair } from "@triarch/pki/internal";
+import { createKubeClient, loadKubeconfig } from "@triarch/client";
+import { issueCertificate, keyPairPaths, readKeyPair } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import { createLogger, Registry } from "@triarch/telemetry/internal";
+import { createLogger, Registry } from "@triarch/telemetry";
 import { runKubelet } from "../../apps/kubelet/src/kubelet.ts";
 
 /** Kubernetes' heartbeat periods. */

@@ -2,13 +2,18 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import type { Node, Pod } from "@triarch/apimachinery";
+import { isReady, type Node, type Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import {
+  createInformer,
+  type KubeClient,
+  kubeClientFromFile,
+  resourceRefs,
+  type SharedInformer,
+} from "@triarch/client";
 import type { DrillReport } from "@triarch/drill";
-import { createInformer, type SharedInformer } from "@triarch/informer/internal";
 import { systemPlatform as platform } from "@triarch/platform";
-import { isReady, nodeReadiness } from "@triarch/reconcile";
+import { nodeReadiness } from "@triarch/reconcile";
 import { TestCluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 

@@ -11,7 +11,7 @@ import {
   volumeAnnotations,
 } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { ApiError, resourceRefs, TransportError } from "@triarch/client/internal";
+import { ApiError, resourceRefs, TransportError } from "@triarch/client";
 import { until } from "../support/until.ts";
 import { addNode, addPod, boundNode, client, named, pendingWith, server, startScheduler, untilPod } from "./fixture.ts";
 

@@ -2,9 +2,9 @@
 import { loadavg } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import type { Lease } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { isReady, nameOf, nodeReadiness } from "@triarch/reconcile";
+import { isReady, type Lease } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { nameOf, nodeReadiness } from "@triarch/reconcile";
 import { LargeCluster, podsPerNode, stepTimeoutMs } from "./large-cluster.ts";
 
 const nodeCount = Number(process.env["HOLLOW_NODES"] ?? 1_000);

@@ -3,7 +3,7 @@
 import { chmod, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { CommandOptions, CommandResult } from "@triarch/machine/internal";
+import type { CommandOptions, CommandResult } from "@triarch/machine";
 import { findKubectl } from "../../tools/test/client-programs.ts";
 import { forgetCluster, registerCluster, triarchProgram } from "../../tools/test/test-clusters.ts";
 import { ResidentCommandLine } from "./command-line/resident.ts";
@@ -100,11 +100,11 @@ export class TestCluster {
   }
 
   #upArguments(args: readonly string[]): readonly string[] {
-    const { runtime, basePort, masters, workers } = this.#shape;
+    const { runtime, basePort, masters: servers, workers } = this.#shape;
     return [
       "up",
       ...["--runtime", runtime, "--base-port", String(basePort), "--no-system-packages"],
-      ...(masters === undefined ? [] : ["--masters", String(masters)]),
+      ...(servers === undefined ? [] : ["--masters", String(servers)]),
       ...(workers === undefined ? [] : ["--workers", String(workers)]),
       ...args,
     ];

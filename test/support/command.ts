@@ -1,6 +1,6 @@
 // Runs programs for tests, either to completion with a time limit or in the background.
 import { spawn } from "node:child_process";
-import { tryCommand, type CommandOptions, type CommandResult } from "@triarch/machine/internal";
+import { tryCommand, type CommandOptions, type CommandResult } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 /** The environment of a test's programs, without colours and without the settings of the user's own clusters. */

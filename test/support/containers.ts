@@ -1,5 +1,5 @@
 // Inspects a cluster's containers through the Docker Engine, and runs commands in them.
-import { dockerClient } from "@triarch/machine/internal";
+import { dockerClient } from "@triarch/machine";
 
 const docker = dockerClient();
 const label = (name: string): string => `triarch.dev/${name}`;

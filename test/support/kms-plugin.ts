@@ -1,7 +1,7 @@
 // A KMS v2 plugin in the test's own process, whose key can be replaced or lost.
 import { randomBytes } from "node:crypto";
 import { kmsMethods } from "@triarch/encryption";
-import { handle, serveGrpc, type GrpcServer } from "@triarch/local-grpc";
+import { handle, serveGrpc, type GrpcServer } from "@triarch/grpc";
 
 export class TestKmsPlugin {
   readonly endpoint: string;

@@ -1,6 +1,6 @@
 // Finds what a cluster has left behind on the machine.
 import { readdir, readFile } from "node:fs/promises";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { containersOf } from "./containers.ts";
 

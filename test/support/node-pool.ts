@@ -1,6 +1,6 @@
 // Steps that the tests of NodePools share.
 import assert from "node:assert/strict";
-import type { NodePool, NodePoolStatus } from "@triarch/pool-plan";
+import type { NodePool, NodePoolStatus } from "@triarch/plans";
 import { until } from "./until.ts";
 
 type Kubectl = (...args: string[]) => Promise<string>;

@@ -1,5 +1,5 @@
 // A test's requirements on the machine. Each function returns `false`, or the reason why the test is skipped.
-import { dockerVersion, hasCommand, missingPackages, workerPackages } from "@triarch/machine/internal";
+import { dockerVersion, hasCommand, missingPackages, workerPackages } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { findHelm, findKubectl } from "../../tools/test/client-programs.ts";
 import type { HelmVersion } from "../../tools/test/client-programs.ts";

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Deployment } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 
 export interface TenantLoad {
   readonly client: KubeClient;

@@ -1,5 +1,5 @@
 // `waitFor` with the settings for conditions that run a program.
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 
 function growingPauseMs(waitedMs: number): number {
   return Math.min(Math.max(waitedMs / 8, 100), 500);

@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../test/test-clusters.ts";
 import { median, table } from "./figures.ts";
@@ -55,7 +55,7 @@ async function measure(checkout: string): Promise<Figures> {
     await delay(idleMs);
     const resident = await residentMiB(folder);
     return {
-      "masters ready, s": Number(/3 (?:servers|masters).* ([\d.]+) s$/m.exec(up.stderr)?.[1]),
+      "servers ready, s": Number(/3 servers.* ([\d.]+) s$/m.exec(up.stderr)?.[1]),
       "whole `up`, s": upSeconds,
       processes: resident.length,
       "summed RSS, MiB": resident.reduce((sum, size) => sum + size, 0),

@@ -1,9 +1,8 @@
-// What a control plane costs at rest: three masters without workers, beside three of each Kubernetes component on three
+// What a control plane costs at rest: three servers without workers, beside three of each Kubernetes component on three
 // members of etcd. Both have their default settings, and are measured in the same intervals.
 import { setTimeout as delay } from "node:timers/promises";
 import { kubernetesPrograms } from "./controllers/control-planes.ts";
 import { median, progress, short, table } from "./figures.ts";
-import { idlePods, startIdleAgent } from "./idle-agent.ts";
 import { startInstalledServers } from "./idle-installed.ts";
 import type { Outcome } from "./outcome.ts";
 import { childrenCpuMs, contextSwitches, cpuMs, proportionalBytes, writtenBytes } from "./processes.ts";
@@ -64,9 +63,8 @@ export async function benchIdle(options: {
 }
 
 async function startSides(resources: AsyncDisposableStack, only: string | undefined): Promise<Record<string, Groups>> {
-  if (only === "agent") return { [`agent with ${idlePods} pods`]: await startIdleAgent(resources) };
   if (only === "installed") return { "installed servers": await startInstalledServers(resources) };
-  if (only !== undefined) throw new Error("--only must be agent or installed");
+  if (only !== undefined) throw new Error("--only must be installed");
   const [ours, theirs] = [await startTriarch(resources), await startKubernetes(resources)];
   return { triarch: ours.groups, Kubernetes: theirs?.groups ?? new Map() };
 }

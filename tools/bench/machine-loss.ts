@@ -2,7 +2,7 @@
 import { loadavg } from "node:os";
 import { resolve } from "node:path";
 import type { DrillReport } from "@triarch/drill";
-import { Lab } from "../../test/hosts/lab.ts";
+import { LightLab } from "@triarch/lab";
 import { WorkerServers } from "../../test/hosts/worker-servers.ts";
 import { triarchProgram } from "../test/test-clusters.ts";
 import { drillMeasures } from "./drill-measures.ts";
@@ -45,7 +45,7 @@ export async function benchMachineLoss({ rounds, json, baseline }: MachineLossOp
 /** On one new cluster. */
 async function runDrills(rounds: number, program?: string): Promise<DrillReport[]> {
   const reports: DrillReport[] = [];
-  const lab = new Lab();
+  const lab = await LightLab.create();
   try {
     const cluster = await WorkerServers.start(lab, program);
     for (let round = 0; round < rounds; round++) {

@@ -1,12 +1,6 @@
-// Benchmarks. Usage: npm run bench -- NAME [--rounds N] [--seconds S] [--only TEXT] [--faults SHARE] [--busy S] [--json] [--save]
+// Benchmarks. Usage: npm run bench -- NAME [--rounds N] [--seconds S] [--only TEXT] [--json] [--save]
 //   build-peers  builds etcd, etcdutl, etcd's benchmark and Kubernetes' servers with Go. The benchmarks put them on their PATH
 //   published [PART...]  runs and saves the benchmarks of docs/reference/performance.md; see publish/published-set.ts
-//   raft    consensus alone: commits/s and latency of three member processes; failover beside three real etcd members;
-//           heartbeats of whole masters under heavy reading
-//   etcd    the etcd port beside real etcd: puts, transactions, reads, ranges, watches, leases, memory;
-//           with --only "check perf" etcdctl's own benchmark, loads m and l, a minute each
-//   api     creates, gets, lists, watches, memory and start of whole masters; creates and gets
-//           also beside three kube-apiservers, if that program and etcd are on the PATH
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
 //           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
 //   lone-put  the latency of one client's puts at the leader and at a follower, beside etcd and --baseline DIR
@@ -28,28 +22,24 @@
 //   rebuild      three installed servers from a backup of 2,000 objects (--only OBJECTS), beside --baseline DIR
 //   start        the installed `triarch api`, `--version`, `completion` and `status`, beside --baseline DIR
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
-//   memory       a master's resident memory per stored byte, after writing and after a restart
+//   memory       a server's resident memory per stored byte, after writing and after a restart
 //   tenants      each process's memory while tenants come and go, and after a rest; with --only peer, beside Kubernetes.
 //                tenants.ts lists the variables that size it
 //   controllers  pods created and collected per second, CPU and memory, beside kube-controller-manager if on the PATH
-//   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH; cost per pod as the cluster fills
+//   scheduler    pods bound per second, CPU and memory, beside Kubernetes if on the PATH
 //   devices      pods with ResourceClaims bound per second, beside kube-scheduler, which it builds with Go. With --baseline DIR,
 //                pods without claims beside that checkout
-//   console      first paint and response times of the console in Chromium, with 1,000 nodes and 10,000 pods
 //   envtest      start and stop of envtest's control plane, beside kube-apiserver and etcd from the PATH or conda-forge
 //   idle         CPU, wake-ups, disk writes and memory at rest, beside Kubernetes and etcd if on the PATH; 30 s a round;
-//                with --only agent, those of an agent with 30 pods on Docker; with --only installed, of the install guide's cluster
+//                with --only installed, those of the install guide's cluster
 //   wireguard    CPU at rest of three servers with WireGuard, beside three without it; 30 s a round
 // Each figure is a median of the rounds. Machines are shared and noisy: compare only within one run.
 // --save adds the values of the rounds to a file in results/, which keeps the last three runs of the same command.
 import { parseArgs } from "node:util";
-import { benchApi } from "./api/bench-api.ts";
-import { benchConsole } from "./console.ts";
 import { benchControllers } from "./controllers/bench-controllers.ts";
 import { benchDistance } from "./distance/bench-distance.ts";
 import { benchDrills } from "./drills.ts";
 import { benchEnvtest } from "./envtest.ts";
-import { benchEtcd } from "./etcd/bench-etcd.ts";
 import { benchFootprint } from "./footprint.ts";
 import { benchForecast } from "./forecast.ts";
 import { benchIdle } from "./idle.ts";
@@ -65,7 +55,6 @@ import { parts, type Part } from "./publish/published-set.ts";
 import { runAndSave } from "./publish/record.ts";
 import { runPublished } from "./publish/run-published.ts";
 import type { Invocation } from "./publish/saved-runs.ts";
-import { benchRaft } from "./raft/bench-raft.ts";
 import { benchLargeCluster } from "./recovery/large-cluster.ts";
 import { benchMemberStart } from "./recovery/member-start.ts";
 import { benchRegression } from "./regression/bench-regression.ts";
@@ -89,8 +78,6 @@ const { values, positionals } = parseArgs({
     baseline: { type: "string" },
     checkout: { type: "string" },
     plant: { type: "string", default: "0" },
-    faults: { type: "string", default: "1" },
-    busy: { type: "string", default: "30" },
     json: { type: "boolean", default: false },
     save: { type: "boolean", default: false },
   },
@@ -99,8 +86,6 @@ const { values, positionals } = parseArgs({
 const options = {
   rounds: positive("--rounds", values.rounds ?? "5"),
   seconds: positive("--seconds", values.seconds ?? "3"),
-  faults: positive("--faults", values.faults),
-  busy: positive("--busy", values.busy),
   only: values.only,
   json: values.json,
 };
@@ -126,12 +111,9 @@ const savable: Readonly<Record<string, () => Promise<Outcome>>> = {
 };
 
 const others: Readonly<Record<string, () => Promise<string> | string>> = {
-  api: () => benchApi(options),
   "build-peers": () => buildPeers(options),
-  console: () => benchConsole(options),
   distance: () => benchDistance(options),
   devices: () => benchDevices({ ...options, baseline: values.baseline }),
-  etcd: () => benchEtcd(options),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),
   start: () => benchStart({ ...options, baseline: values.baseline }),
   rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
@@ -140,7 +122,6 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   "lone-put": () => benchLonePut({ ...options, baseline: values.baseline }),
   proxy: () => benchProxy(options),
   published: () => measurePublished(positionals.slice(1)),
-  raft: () => benchRaft(options),
   regression: () =>
     benchRegression({
       ...options,

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, mkdtempDisposable, rename } from "node:fs/promises";
 import { basename, delimiter, join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { programsFolder } from "@triarch/test-support";
 import {

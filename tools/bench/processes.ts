@@ -2,15 +2,6 @@
 import { readFileSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 
-/** CPU time so far by thread name, in milliseconds. Threads that have exited are not included. */
-export type ThreadCpu = ReadonlyMap<string, number>;
-
-export async function threadCpuMs(pid: number): Promise<ThreadCpu> {
-  const sums = new Map<string, number>();
-  for (const thread of await threadsOf(pid)) sums.set(thread.name, (sums.get(thread.name) ?? 0) + thread.cpuMs);
-  return sums;
-}
-
 /** The live threads, with the time that the scheduler has counted for each. */
 export async function threadsOf(pid: number): Promise<{ id: string; name: string; cpuMs: number }[]> {
   return (await readdir(`/proc/${pid}/task`)).flatMap((id) => {

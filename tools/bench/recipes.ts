@@ -1,7 +1,7 @@
 // For how long the applications of two guides accept no writes after the loss of their machine. There is no peer.
 // By turns, the machine loses its carrier or is isolated with it. A lost write or a second primary fails the benchmark.
 import assert from "node:assert/strict";
-import { Lab } from "@triarch/lab";
+import { SystemdLab } from "@triarch/lab";
 import { HostLab } from "../../test/lab/host-lab.ts";
 import { Database, needsDatabase } from "../../test/lab/postgresql.ts";
 import { Journal, needsJournal } from "../../test/lab/replicated-storage.ts";
@@ -46,7 +46,7 @@ export async function benchReplicatedStorage(options: RecoveryOptions): Promise<
   return timesOutcome([{ name: "one pod on SeaweedFS", oursMs, peerMs: [] }], options, []);
 }
 
-function createLab(missing: string | false): Promise<Lab> {
+function createLab(missing: string | false): Promise<SystemdLab> {
   if (missing !== false) throw new Error(missing);
-  return Lab.create();
+  return SystemdLab.create();
 }

@@ -8,7 +8,7 @@ import { glob, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, type KubeClient, type KubeObject } from "@triarch/client/internal";
+import { kubeClientFromFile, type KubeClient, type KubeObject } from "@triarch/client";
 import { parseAllDocuments } from "yaml";
 import { systemPlatform as platform } from "@triarch/platform";
 import { definitions, runTenants } from "../../test/support/tenants.ts";

@@ -4,11 +4,11 @@ import { once } from "node:events";
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { renderKubeconfig } from "@triarch/client/internal";
-import { hasCommand } from "@triarch/machine/internal";
+import { renderKubeconfig } from "@triarch/client";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { Peer } from "./api/peer.ts";
-import { freeBasePort, startMasters } from "./masters.ts";
+import { freeBasePort, startServers } from "./servers.ts";
 
 /** Process ids by the name of their row. */
 export type Groups = ReadonlyMap<string, readonly number[]>;
@@ -23,18 +23,18 @@ export async function startTriarch(
   upFlags: readonly string[] = [],
   checkout?: string,
 ): Promise<ThreeServers> {
-  const masters = await startMasters(await freeBasePort([24_100, 24_400, 24_700]), upFlags, checkout);
-  resources.defer(() => masters.close());
-  const processes = [...(await masters.processes())];
+  const servers = await startServers(await freeBasePort([24_100, 24_400, 24_700]), upFlags, checkout);
+  resources.defer(() => servers.close());
+  const processes = [...(await servers.processes())];
   const named = (pattern: RegExp): number[] => processes.filter(([name]) => pattern.test(name)).map(([, pid]) => pid);
   const groups: [string, number[]][] = [
-    ["masters", named(/^m\d/)],
+    ["servers", named(/^m\d/)],
     ["schedulers", named(/^scheduler/)],
     ["controller managers", named(/^controller-manager/)],
-    ["supervisor", [await masters.supervisorPid()]],
+    ["supervisor", [await servers.supervisorPid()]],
     ["kubelets", named(/kubelet$/)],
   ];
-  return { kubeconfig: masters.kubeconfig, groups: new Map(groups.filter(([, pids]) => pids.length > 0)) };
+  return { kubeconfig: servers.kubeconfig, groups: new Map(groups.filter(([, pids]) => pids.length > 0)) };
 }
 
 /** @returns undefined unless the Kubernetes programs and etcd are on the PATH */

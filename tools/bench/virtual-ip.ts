@@ -2,7 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { DrillReport } from "@triarch/drill";
-import { Lab } from "../../test/hosts/lab.ts";
+import { LightLab } from "@triarch/lab";
+import { addHost } from "../../test/hosts/light-host.ts";
 import { formCluster, healthy } from "../../test/hosts/servers.ts";
 import type { TestHost } from "../../test/hosts/test-host.ts";
 import { runDrill } from "../../test/hosts/worker-servers.ts";
@@ -11,12 +12,11 @@ import type { Outcome } from "./outcome.ts";
 
 export async function benchVirtualIp(options: { readonly rounds: number; readonly json: boolean }): Promise<Outcome> {
   const reports: DrillReport[] = [];
-  const lab = new Lab();
+  const lab = await LightLab.create();
   try {
-    await lab.addRouter();
-    const add = (index: number): Promise<TestHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`);
+    const add = (index: number): Promise<TestHost> => addHost(lab, `s${index}`, `192.0.2.1${index}`);
     const servers = [await add(1), await add(2), await add(3)] as const;
-    const laptop = await lab.addHost("laptop", "192.0.2.50");
+    const laptop = await addHost(lab, "laptop", "192.0.2.50");
     await formCluster(servers, () => ["--worker", "--runtime=hollow", "--allow-faults"], "--virtual-ip=192.0.2.100");
     await healthy(servers[0], servers.length);
     await writeFile(join(laptop.folder, "admin"), await servers[0].triarch("kubeconfig"));

@@ -1,7 +1,7 @@
 // What WireGuard costs at rest. Two clusters of three servers with pods run side by side in the lab, one with it and one
 // with the default routing, and are measured in the same windows. The time of the programs that triarch starts counts too.
 import { setTimeout as delay } from "node:timers/promises";
-import { Lab } from "@triarch/lab";
+import { SystemdLab } from "@triarch/lab";
 import { HostLab } from "../../test/lab/host-lab.ts";
 import type { LabHost } from "../../test/lab/lab-host.ts";
 import { startProbePods, startWireGuardGo, wireGuardShape } from "../../test/lab/wireguard.ts";
@@ -14,7 +14,7 @@ const units = { triarch: "triarch-server", "wireguard-go": "wireguard-go" } as c
 type Usage = Record<keyof typeof units, number>;
 
 export async function benchWireGuard({ rounds }: { readonly rounds: number }): Promise<string> {
-  await using lab = await Lab.create();
+  await using lab = await SystemdLab.create();
   const hosts = new HostLab(lab);
   const plain = await startCluster(hosts, 1, "auto");
   const encrypted = await startCluster(hosts, 2, "wireguard");

@@ -14,7 +14,7 @@ interface Binding {
 
 /** The formatter guarantees this layout. Any other import is left alone, and only loads more. */
 const namedImport = /^(import|export) \{([\w\s,$]*)\} from "(@triarch\/[^"]+|\.[^"]*\/index\.ts)";$/gm;
-const packageEntry = /\/(index|internal)\.ts$/;
+const packageEntry = /\/index\.ts$/;
 
 /** @param consulted receives the files whose exports were read, which the bundle depends on without containing them */
 export function directImports(top: string, consulted = new Set<string>()): Plugin {

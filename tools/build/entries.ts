@@ -9,13 +9,13 @@ export const programEntries: Readonly<Record<string, string>> = {
   "node-guard": "apps/node-guard/src/main.ts",
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
-  "yaml-worker": "libs/kube/apiserver/src/codec/yaml-worker.ts",
-  "large-object-worker": "libs/kube/apiserver/src/large-objects/large-object-worker.ts",
+  "yaml-worker": "libs/control/apiserver/src/codec/yaml-worker.ts",
+  "large-object-worker": "libs/control/apiserver/src/large-objects/large-object-worker.ts",
   "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",
   "transfer-worker": "libs/ops/backups/src/storage/transfer-worker.ts",
   "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",
   "file-helper": "apps/kubelet/src/volumes/isolation/file-helper.ts",
-  "port-relay": "libs/node/runtime-docker/src/port-relay.ts",
+  "pod-dialer": "libs/node/cri/src/pod-dialer.ts",
 };
 
 /** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */

@@ -2,7 +2,7 @@
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { imageFromBinaries, removeImages, type ImageContent } from "../../test/addons/images.ts";
 import type { TestCluster } from "../../test/support/cluster.ts";

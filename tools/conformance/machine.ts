@@ -1,5 +1,5 @@
 // What this machine allows that some tests need.
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { Machine } from "./selection.ts";
 import type { RuntimeName } from "./target.ts";

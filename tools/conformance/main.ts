@@ -1,8 +1,8 @@
-// `npm run conformance`: Kubernetes' own suite against a three-master cluster. See docs/reference/conformance.md.
+// `npm run conformance`: Kubernetes' own suite against a three-server cluster. See docs/reference/conformance.md.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { top, type TestCluster } from "../../test/support/cluster.ts";
 import { buildDraImages, draClusterFlags, needsKubeletFolder, useOneAgent } from "./dra.ts";
@@ -55,7 +55,7 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => (interrupte
 
 let kills = 0;
 /** The supervisor restarts it. */
-async function killNextMaster(cluster: TestCluster): Promise<void> {
+async function killNextServer(cluster: TestCluster): Promise<void> {
   const name = `m${(kills++ % 3) + 1}`;
   console.log(await cluster.kill(name).then(() => `killed ${name}`, String));
 }
@@ -114,7 +114,7 @@ async function killNextMaster(cluster: TestCluster): Promise<void> {
     return name.includes("[Serial]") ? "serial" : mostlyWaits(name) ? "slow" : "parallel";
   });
   const killer =
-    values["kill-masters"] && local ? setInterval(() => void killNextMaster(local), killIntervalMs) : undefined;
+    values["kill-masters"] && local ? setInterval(() => void killNextServer(local), killIntervalMs) : undefined;
   // Slow tests mostly wait, so they run beside the batches, one in each process.
   const waiting = Array.from({ length: slowTestsMax }, () => drain(slow, slow.length));
   const working = Array.from({ length: jobs }, () => drain(parallel, jobs));

@@ -1,6 +1,6 @@
 // The storage suite's surroundings: the CSI hostpath driver on one worker, the snapshot controller, and images for the tests that deploy a mock.
 import { writeFile } from "node:fs/promises";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import {
   buildHostpathImage,

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { runCommand, tryCommand } from "@triarch/machine";
 import { escapeMarkup } from "@triarch/drill";
 import { systemPlatform as platform } from "@triarch/platform";
 import { guardMessage } from "./machine-guard.ts";

@@ -32,9 +32,9 @@ const importTimeoutMs = 900_000;
 
 /** The cluster is removed with `resources`. */
 export async function startTarget(options: TargetOptions, resources: AsyncDisposableStack): Promise<Target> {
-  const { runtime, servers: masters, agents: workers, logDir } = options;
+  const { runtime, servers, agents: workers, logDir } = options;
   if (runtime === "crio") return startOnCrio(logDir, resources);
-  const cluster = await TestCluster.create({ runtime, basePort: 20_000, masters, workers });
+  const cluster = await TestCluster.create({ runtime, basePort: 20_000, masters: servers, workers });
   resources.defer(() => cluster.destroy());
   resources.defer(() => saveLogs(cluster.dataDir, logDir));
   await cluster.up(["--no-example", ...options.flags]);
@@ -56,7 +56,7 @@ async function startOnCrio(logDir: string, resources: AsyncDisposableStack): Pro
   const [first] = servers;
   return {
     kubeconfig: first.kubeconfig,
-    enter: lab.enter(first.name),
+    enter: lab.machine(first.name).network.enter,
     async apply(manifest) {
       const file = join(first.folder, "manifest.yaml");
       await writeFile(file, manifest);

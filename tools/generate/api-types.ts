@@ -21,36 +21,12 @@ const wireTypes: Readonly<Record<string, string>> = {
 /** Where two groups share a short name, the first of these keeps it and the others take their group as prefix. */
 const homes = ["core.v1", "apis.meta.v1", "apps.v1", "batch.v1", "rbac.v1", "autoscaling.v2", "discovery.v1"];
 
-/** triarch has released these interfaces, so they stay while no served kind refers to them. */
-const releasedDefinitions = ["io.k8s.apimachinery.pkg.apis.meta.v1.GroupResource"];
-
-/**
- * Fields that Kubernetes has marked as required, or as optional, since triarch released their interfaces. Either change
- * would stop a program from compiling, so each keeps the released form, which is the opposite of today's.
- */
-const releasedOptionality: ReadonlySet<string> = new Set([
-  "ControllerRevision.data",
-  "ControllerRevision.revision",
-  ...["DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"].flatMap((kind) => [
-    `${kind}.spec`,
-    `${kind}Condition.status`,
-    `${kind}Condition.type`,
-  ]),
-  ...["FlowSchema", "PriorityLevelConfiguration"].flatMap((kind) => [`${kind}.spec`, `${kind}Condition.type`]),
-  "LimitedPriorityLevelConfiguration.limitResponse",
-  ...["DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceClaimTemplateSpec"].map(
-    (kind) => `${kind}.spec`,
-  ),
-]);
-
 const shortName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
 
 /** Interface names by definition name. */
 type InterfaceNames = ReadonlyMap<string, string>;
 
-export function apiTypes({ version, definitions: served, compiledDefinitions }: ReleaseFacts): string {
-  const released = Object.entries(compiledDefinitions).filter(([name]) => releasedDefinitions.includes(name));
-  const definitions = { ...Object.fromEntries(released), ...served };
+export function apiTypes({ version, definitions }: ReleaseFacts): string {
   const names = interfaceNames(definitions);
   const minor = version.split(".").slice(0, 2).join(".");
   const lines = [
@@ -63,8 +39,7 @@ export function apiTypes({ version, definitions: served, compiledDefinitions }: 
     lines.push(`/** ${withoutPrefix(name)} */`, `export interface ${names.get(name)} {`);
     for (const [field, schema] of Object.entries(properties)) {
       const key = /^[A-Za-z_][A-Za-z0-9_]*$/.test(field) ? field : JSON.stringify(field);
-      const isRequired = required.includes(field) !== releasedOptionality.has(`${shortName(name)}.${field}`);
-      lines.push(`  readonly ${key}${isRequired ? "" : "?"}: ${typeOf(schema, names)};`);
+      lines.push(`  readonly ${key}${required.includes(field) ? "" : "?"}: ${typeOf(schema, names)};`);
     }
     lines.push("}", "");
   }

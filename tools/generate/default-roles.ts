@@ -1,5 +1,5 @@
 // Generates roles.json: the default roles and bindings. Each rule and subject is one string on a line of its own, which
-// takes less memory than an object. libs/kube/apiserver/src/bootstrap/role-notation.ts reads and explains them.
+// takes less memory than an object. libs/control/apiserver/src/bootstrap/role-notation.ts reads and explains them.
 import type { PolicyRule, Subject } from "@triarch/apimachinery";
 import type { RbacObject, ReleaseFacts } from "./facts.ts";
 

@@ -20,8 +20,8 @@ export function generatedFiles(facts: ReleaseFacts): Readonly<Record<string, str
     "libs/kube/api/src/generated/release.json": release(facts),
     "libs/kube/api/src/generated/resources.json": discoveredResources(facts),
     "libs/kube/apimachinery/src/generated/types.generated.ts": apiTypes(facts),
-    "libs/kube/apiserver/src/generated/roles.json": defaultRoles(facts),
-    "libs/kube/apiserver/src/generated/suggested-flow-control.json": suggestedFlowControl(facts),
+    "libs/control/apiserver/src/generated/roles.json": defaultRoles(facts),
+    "libs/control/apiserver/src/generated/suggested-flow-control.json": suggestedFlowControl(facts),
   };
 }
 

@@ -66,8 +66,6 @@ const throughPlatform = {
   },
 };
 
-const adapterNames = /^(OnPlatform|(with|classWith)[A-Z]\w+)$/;
-
 /** Visits each name that is imported from the platform's package. */
 function platformImports(visit) {
   return {
@@ -90,10 +88,9 @@ const noSystemPlatform = {
 const noDefaultPlatform = {
   meta: { type: "problem", schema: [], docs: { description: "a forgotten platform is a compile error" } },
   create(context) {
-    const report = (node) => context.report({ node, message: "the platform may be optional only in src/compat/" });
+    const report = (node) => context.report({ node, message: "the platform has no default: take it as a required argument" });
     const checkFallback = ({ right }) => right.name === "systemPlatform" && report(right);
     return {
-      ...platformImports((node, name) => adapterNames.test(name) && report(node)),
       AssignmentExpression: checkFallback,
       AssignmentPattern: checkFallback,
       LogicalExpression: checkFallback,

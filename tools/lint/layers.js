@@ -2,18 +2,15 @@
 // A package's layer is the `layer:*` tag in its package.json; a package may import its own layer or a lower one,
 // never a path inside another package, and only packages that its package.json names.
 // Its `area:*` tag orders it a second time, so that the store, for example, imports nothing from operations.
-// Product code imports a package's `/internal` entry if it has one, where the platform has no default (ADR 22).
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { workspacePackages } from "./packages.js";
 
 const rank = { "layer:base": 0, "layer:core": 1, "layer:edge": 2, "layer:app": 3 };
-/** Each area imports only itself and the areas after it. `src/compat/` is exempt, because it re-exports what has moved. */
+/** Each area imports only itself and the areas after it. */
 const areas = [
-  "compat",
   "apps",
   "testing",
-  "apiserver",
   "ops",
   "control",
   "node",
@@ -62,35 +59,12 @@ const downwardImports = {
     if (layer === undefined) return {}; // tools/ and test/ may import anything
     const inSources = relative(folder, context.filename).startsWith(`src${sep}`);
 
-    const inCompat = relative(folder, context.filename).startsWith(join("src", "compat", sep));
-    const isProduct = inSources && !inCompat && areaOf(manifest) !== "area:testing";
-
     function checkArea(node, target) {
       const [area, targetArea] = [areaOf(manifest), areaOf(target)];
       if (area === undefined || targetArea === undefined) {
         context.report({ node, message: `${area === undefined ? manifest.name : target.name} has no area tag` });
-      } else if (!inCompat && areas.indexOf(targetArea) < areas.indexOf(area)) {
+      } else if (areas.indexOf(targetArea) < areas.indexOf(area)) {
         context.report({ node, message: `${area} must not import ${targetArea} (${target.name})` });
-      }
-    }
-
-    function checkEntry(node, name, subpath) {
-      const hasInternal = packagesByName.get(name)?.exports?.["./internal"] !== undefined;
-      if (subpath === undefined) {
-        if (hasInternal && isProduct)
-          context.report({ node, message: `use "${name}/internal", which requires the platform` });
-      } else if (subpath !== "/internal" || !hasInternal) {
-        context.report({ node, message: `deep import "${name}${subpath}"; use "${name}"` });
-      }
-    }
-
-    /** A relative import must not reach the package's own released signatures either. */
-    function checkOwnAdapters(node, target) {
-      const entry = join(folder, manifest.exports?.["."] ?? "");
-      const isReleased =
-        target === join(folder, "src/compat/platform.ts") || (target === entry && "./internal" in manifest.exports);
-      if (isReleased && isProduct && context.filename !== entry) {
-        context.report({ node, message: "import the module that defines the name, which requires the platform" });
       }
     }
 
@@ -101,12 +75,11 @@ const downwardImports = {
         if (!target.startsWith(folder + sep)) {
           context.report({ node, message: `"${specifier}" leaves the package; import it by its package name` });
         }
-        checkOwnAdapters(node, target);
         return;
       }
       const name = /^(@triarch\/[^/]+)(\/.*)?$/.exec(specifier);
       if (name === null) return;
-      checkEntry(node, name[1], name[2]);
+      if (name[2] !== undefined) context.report({ node, message: `deep import "${specifier}"; use "${name[1]}"` });
       if (name[1] === manifest.name) return;
       if (manifest.dependencies?.[name[1]] === undefined && manifest.devDependencies?.[name[1]] === undefined) {
         context.report({ node, message: `${manifest.name} imports ${name[1]} but its package.json does not name it` });
@@ -131,34 +104,7 @@ const downwardImports = {
   },
 };
 
-/** Whether an import leads to what only keeps a released name or signature. */
-function isReleasedAdapter(filename, specifier) {
-  if (!specifier.startsWith(".")) {
-    const manifest = packagesByName.get(specifier);
-    return manifest !== undefined && (areaOf(manifest) === "area:compat" || "./internal" in (manifest.exports ?? {}));
-  }
-  const target = resolve(dirname(filename), specifier);
-  const isReleasedEntry = target.endsWith("/src/index.ts") && existsSync(join(dirname(target), "internal.ts"));
-  return isReleasedEntry || target.includes("/src/compat/");
-}
-
-const noReleasedAdapters = {
-  meta: { type: "problem", schema: [], docs: { description: "tests and tools use the product's interface" } },
-  create(context) {
-    function check({ source }) {
-      if (typeof source?.value === "string" && isReleasedAdapter(context.filename, source.value))
-        context.report({ node: source, message: `only test/compatibility may import "${source.value}" (ADR 22)` });
-    }
-    return {
-      ImportDeclaration: check,
-      ExportNamedDeclaration: check,
-      ExportAllDeclaration: check,
-      ImportExpression: check,
-    };
-  },
-};
-
 export default {
   meta: { name: "layers" },
-  rules: { "downward-imports": downwardImports, "no-released-adapters": noReleasedAdapters },
+  rules: { "downward-imports": downwardImports },
 };

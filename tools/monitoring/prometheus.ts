@@ -1,7 +1,7 @@
 // The Prometheus of deploy/monitoring, reached through the API server's Service proxy.
 import { stringify } from "yaml";
 import { seededRng, systemClock, utf8Text } from "@triarch/base";
-import { kubeClientFromFile, type KubeClient } from "@triarch/client/internal";
+import { kubeClientFromFile, type KubeClient } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { recordingRules } from "./kube-prometheus.ts";
 import type { Sample } from "./panel-coverage.ts";

@@ -1,7 +1,7 @@
 // Generates docs/reference/commands.md from the command tree. Run: node tools/reference/commands.ts
 import { writeFileSync } from "node:fs";
 import { Help, type Argument, type Command, type Option } from "commander";
-import { settingNames, settingTable } from "@triarch/host-plan";
+import { settingNames, settingTable } from "@triarch/plans";
 import { systemPlatform as platform } from "@triarch/platform";
 import { buildProgram } from "../../apps/triarch/src/cli/program.ts";
 import { table } from "./markdown.ts";

@@ -1,6 +1,6 @@
 // Rewrites the table in docs/reference/host-changes.md: node tools/reference/host-changes.ts
 import { readFileSync, writeFileSync } from "node:fs";
-import { hostInventory, type HostItem, type Remover } from "@triarch/machine/internal";
+import { hostInventory, type HostItem, type Remover } from "@triarch/machine";
 import { table } from "./markdown.ts";
 
 export const hostChangesPage = new URL("../../docs/reference/host-changes.md", import.meta.url);

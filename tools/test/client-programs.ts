@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 
 export type KubectlVersion = "1.32" | "1.34" | "1.35";

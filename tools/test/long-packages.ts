@@ -1,4 +1,4 @@
-import { hasCommand, type SystemPackage } from "@triarch/machine/internal";
+import { hasCommand, type SystemPackage } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 function providing(command: string, name: string, purpose: string): SystemPackage {

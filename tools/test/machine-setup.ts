@@ -13,7 +13,7 @@ import {
   startDockerEngine,
   testPackages,
   workerPackages,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { ensureClientPrograms } from "./client-programs.ts";
 import { longPackages } from "./long-packages.ts";

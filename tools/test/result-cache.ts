@@ -1,6 +1,6 @@
 // The last result of each step, which stands in for a run while the inputs of its suite are unchanged.
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { count, type Outcome } from "./outcome.ts";
 import { readOutcomes, writeOutcomes } from "./results.ts";

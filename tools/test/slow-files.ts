@@ -8,16 +8,16 @@ export const containerFiles: readonly string[] = [
 
 /** In the integration tier. They move much data, measure memory, start programs or wait for real time. */
 export const slowFiles: readonly string[] = [
-  "apps/apiserver/test/{list-memory,masters,standalone}.test.ts",
+  "apps/apiserver/test/{list-memory,servers,standalone}.test.ts",
   "apps/controller-manager/test/{lost-holders,node-failover,notices,program,recorded,recorded-nodes,simulation}.test.ts",
   "apps/kube-proxy/test/{broken-pod-network,lost-node,node-network,rules-in-kernel,wireguard}.test.ts",
   "apps/kubelet/test/{hollow-node,hung-volumes,isolated-files,node-identity,path-confinement}.test.ts",
   "apps/triarch/test/{envtest,wal-commands}.test.ts",
-  "libs/kube/apiserver/test/{large-objects,list-body,oversized-objects,slow-watchers,stalled-readers,work-limits}.test.ts",
+  "libs/control/apiserver/test/{large-objects,list-body,oversized-objects,slow-watchers,stalled-readers,work-limits}.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
   "libs/ops/host-files/test/check-flags.test.ts",
-  "libs/ops/host-plan/test/simulation.test.ts",
+  "libs/ops/plans/test/simulation.test.ts",
   "libs/ops/supervisor/test/disk-faults.test.ts",
   "libs/store/etcd-grpc/test/{auth-cluster,etcd3,etcdctl-*,gateway-beside-etcd}.test.ts",
   "libs/store/etcd-server/test/{backup-bucket,backup-destinations,backup-histories,ballast}.test.ts",

@@ -71,7 +71,7 @@ function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suit
   ];
 }
 
-const programs = ["apps/{apiserver,triarch}", "libs/testing/{test-ports,test-support,time}"];
+const programs = ["apps/{apiserver,triarch}", "libs/testing/test-support"];
 const hosts = [...programs, "apps/{controller-manager,kube-proxy,kubelet,node-guard}"];
 /** Hosts run a scheduler too, but `cluster`, `scheduling` and `operations` would show a fault in it. */
 const notScheduling = "!libs/control/scheduling";
@@ -138,16 +138,22 @@ const namedSuites: readonly Suite[] = [
     ...integration,
     name: "simulation",
     files: ["test/{simulation,raft-interaction}/**/*.test.ts"],
-    exercises: ["libs/store/*", "libs/testing/{test-support,time}"],
+    exercises: ["libs/store/*", "libs/testing/test-support"],
     requires: [],
     budgetMinutes: 2,
   },
-  { ...integration, name: "fuzz", files: ["test/fuzz/*.test.ts"], exercises: everything, budgetMinutes: 2 },
+  {
+    ...integration,
+    name: "fuzz",
+    files: ["test/{fuzz,cost-search}/*.test.ts"],
+    exercises: everything,
+    budgetMinutes: 2,
+  },
   {
     ...integration,
     name: "api",
     files: ["test/{api,clients,hostile,recorded}/**/*.test.ts"],
-    exercises: [...programs, "apps/kubelet", notScheduling],
+    exercises: [...programs, "apps/{kube-proxy,kubelet}", notScheduling],
     sharesProcess: true,
     cores: lightCores,
     budgetMinutes: 9,
@@ -191,7 +197,7 @@ const namedSuites: readonly Suite[] = [
     name: "recovery",
     files: ["test/recovery/**/*.test.ts"],
     except: ["test/recovery/runbook.test.ts"],
-    exercises: [...hosts, notScheduling],
+    exercises: [...hosts, "libs/testing/lab", notScheduling],
     reads: guides,
     budgetMinutes: 12,
   },
@@ -226,7 +232,13 @@ const namedSuites: readonly Suite[] = [
     exercises: everything,
     budgetMinutes: 3,
   },
-  { ...integration, name: "operations", files: ["test/operations/**/*.test.ts"], exercises: hosts, budgetMinutes: 6 },
+  {
+    ...integration,
+    name: "operations",
+    files: ["test/operations/**/*.test.ts"],
+    exercises: [...hosts, "libs/testing/lab"],
+    budgetMinutes: 6,
+  },
   {
     ...integration,
     name: "scheduling",

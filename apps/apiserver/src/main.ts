@@ -1,27 +1,40 @@
 // The API server's entry point. Exit codes: 0 after a requested stop, 1 after a failure, 2 for invalid usage.
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
-import { parseDurationMs } from "@triarch/etcd-server/internal";
+import { parseDurationMs } from "@triarch/etcd-server";
 import {
-  type MasterOptions,
-  readConfig,
-  standaloneMaster,
+  type ServerOptions,
+  standaloneServer,
   type StandaloneOptions,
   UsageError,
   writeStandaloneKubeconfig,
-} from "@triarch/kube-apiserver/internal";
+  type RunningApiServer,
+  startServer,
+} from "@triarch/kube-apiserver";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import {
   limitYoungGenerationFlagToThisThread,
   manageThreadMemory,
   parseLogLevels,
   serveLiveness,
-} from "@triarch/telemetry/internal";
-import { startApiServer } from "./start.ts";
+} from "@triarch/telemetry";
+import { readConfiguration } from "./configuration.ts";
 
-export { standaloneMaster, startApiServer } from "./compat/platform.ts";
-export { adminToken, standaloneFiles, validateSettingFile } from "@triarch/kube-apiserver/internal";
-export type { ListenAddress, MasterOptions, RunningMaster, StandaloneOptions } from "@triarch/kube-apiserver/internal";
+export { adminToken, standaloneFiles, standaloneServer, validateSettingFile } from "@triarch/kube-apiserver";
+export type { ListenAddress, ServerOptions, RunningApiServer, StandaloneOptions } from "@triarch/kube-apiserver";
+
+const storeThread = new URL(
+  import.meta.url.endsWith(".ts") ? "./store-thread.ts" : "./store-thread.js",
+  import.meta.url,
+);
+
+/**
+ * Starts an API server in this process, on the real machine.
+ * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
+ */
+export function startApiServer(options: ServerOptions, signal?: AbortSignal): Promise<RunningApiServer> {
+  return startServer(systemPlatform, options, storeThread, signal);
+}
 
 interface Flags {
   readonly config?: string;
@@ -37,10 +50,10 @@ interface Flags {
 
 function parseFlags(argv: readonly string[]): Flags {
   const program = new Command("apiserver")
-    .description("One master: a Kubernetes API server and a member of the replicated store")
+    .description("One server: a Kubernetes API server and a member of the replicated store")
     .exitOverride()
     .showHelpAfterError("(see --help)")
-    .option("--config <file>", "a master's configuration file (YAML)")
+    .option("--config <file>", "a server's configuration file (YAML)")
     .addOption(new Option("--standalone", "an API server alone on a one-member store").conflicts("config"))
     .option("--port <port>", "standalone: port on 127.0.0.1", parsePort, 6443)
     .option("--token <token>", "standalone: bearer token of the administrator")
@@ -87,10 +100,11 @@ function standaloneOptions({
   return { dataDir, port, token, secure: plainHttp !== true, serviceCidr, historyMs: history, logLevels: logLevel };
 }
 
-async function optionsOf(platform: Platform, flags: Flags): Promise<MasterOptions> {
-  if (flags.config !== undefined) return { ...(await readConfig(platform, flags.config)), logLevels: flags.logLevel };
+async function optionsOf(platform: Platform, flags: Flags): Promise<ServerOptions> {
+  if (flags.config !== undefined)
+    return { ...(await readConfiguration(platform, flags.config)), logLevels: flags.logLevel };
   if (flags.standalone !== true) throw new UsageError("specify --config FILE or --standalone");
-  return standaloneMaster(standaloneOptions(flags), { platform });
+  return standaloneServer(standaloneOptions(flags), { platform });
 }
 
 /** @returns the exit code */
@@ -100,11 +114,11 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
   const flags = parseFlags(argv);
   // Hides the token from `ps`.
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
-  const master = await startApiServer(await optionsOf(platform, flags), { signal: stop.signal, platform });
-  serveLiveness({ otherThreads: () => master.pingStore(), platform });
+  const server = await startServer(platform, await optionsOf(platform, flags), storeThread, stop.signal);
+  serveLiveness({ otherThreads: () => server.pingStore(), platform });
   if (flags.standalone === true) {
     // Only now, so that a start that fails leaves the kubeconfig of a running server intact.
-    const port = master.addresses[0]?.port ?? flags.port;
+    const port = server.addresses[0]?.port ?? flags.port;
     const file = await writeStandaloneKubeconfig(platform, { ...standaloneOptions(flags), port });
     const kept = `${flags.dataDir} has another kubeconfig; remove it and restart to get the administrator's`;
     platform.process.stdout.write(`${file === undefined ? kept : `The administrator's kubeconfig is ${file}`}\n`);
@@ -113,9 +127,9 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
     if (stop.signal.aborted) resolve(undefined);
     else stop.signal.addEventListener("abort", () => resolve(undefined));
   });
-  const failure = await Promise.race([stopped, master.failed]);
+  const failure = await Promise.race([stopped, server.failed]);
   if (failure !== undefined) throw failure;
-  await master.close();
+  await server.close();
   return 0;
 }
 

@@ -1,4 +1,4 @@
-// A real master, configured by file, whose certificates and keys are replaced while it runs.
+// A real server, configured by file, whose certificates and keys are replaced while it runs.
 import { createPublicKey, generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import t from "tap";
 import { Agent, request } from "undici";
-import { readConfig } from "@triarch/kube-apiserver/internal";
+import { readConfig } from "@triarch/kube-apiserver";
 import {
   certificateExpiryMs,
   createCa,
@@ -16,10 +16,9 @@ import {
   dayMs,
   ensureCertificate,
   issueCertificate,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
-import { freePorts } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
+import { freePorts, waitFor } from "@triarch/test-support";
 import { startApiServer } from "../src/main.ts";
 
 const nowMs = Date.now();
@@ -96,14 +95,14 @@ const config = {
 await issue("expired", -1_000);
 for (const name of ["sa.key", "sa.pub"]) await writeFile(join(folder, name), rsaPem);
 await writeFile(join(folder, "m1.yaml"), `\ufeff${JSON.stringify(config)}`, "utf16le");
-const master = await startApiServer({
+const server = await startApiServer({
   ...(await readConfig(systemPlatform, join(folder, "m1.yaml"))),
   logLevels: "silent",
 });
 const dispatcher = new Agent({ connect: { ca } });
 t.teardown(async () => {
   await dispatcher.destroy();
-  await master.close();
+  await server.close();
   remote.close().closeAllConnections();
 });
 

@@ -8,8 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
 import { Agent, request } from "undici";
-import { freePort } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
+import { freePort, waitFor } from "@triarch/test-support";
 import { token } from "./support/fixtures.ts";
 
 const podCount = 300;

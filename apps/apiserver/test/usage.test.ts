@@ -35,6 +35,19 @@ t.test("invalid invocations print one line, and the exit code distinguishes usag
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   const config = join(folder, "m1.yaml");
   await writeFile(config, "name: m1\nlisten: x\n");
+  const tooOften = join(folder, "m2.yaml");
+  await writeFile(join(folder, "any.pem"), "PEM");
+  const pair = { certFile: "any.pem", keyFile: "any.pem" };
+  const valid = {
+    name: "m2",
+    dataDir: "data",
+    clusterToken: "token",
+    initialCluster: { m2: { peerUrl: "https://127.0.0.1:2380" } },
+    api: { listen: ["127.0.0.1:6443"], ...pair, clientCaFile: "any.pem" },
+    peer: { listen: "127.0.0.1:2380", ...pair, caFile: "any.pem" },
+  };
+  const store = { snapshots: { every: "1s", directory: "x" } };
+  await writeFile(tooOften, JSON.stringify({ ...valid, store }));
   const blocker = createServer().listen(0, "127.0.0.1");
   t.teardown(() => blocker.close());
   await new Promise((resolve) => blocker.once("listening", resolve));
@@ -45,6 +58,7 @@ t.test("invalid invocations print one line, and the exit code distinguishes usag
     [runProcess, ["--standalone", "--port", "x"], 2, /a port from 0 to 65535/],
     [runHere, ["--config", join(folder, "none.yaml")], 1, /can't read .*none\.yaml: ENOENT/],
     [runHere, ["--config", config], 2, /m1\.yaml: listen: unknown field/],
+    [runHere, ["--config", tooOften], 2, /store.snapshots: is wrong: .*at least 10 s/],
     [
       runHere,
       ["--standalone", "--plain-http", "--log-level", "silent", "--data-dir", join(folder, "data"), "--port", port],

@@ -1,6 +1,6 @@
 // Caches the uids of owners that the API reported as absent. A uid is never reused, so entries never go stale, and a
 // thousand dependents of one owner cost one request.
-import type { ResourceRef } from "@triarch/client/internal";
+import type { ResourceRef } from "@triarch/client";
 
 /** Beyond this, the oldest entry is evicted. */
 const absentOwnersMax = 500;

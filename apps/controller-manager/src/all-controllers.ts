@@ -1,5 +1,5 @@
 // Every controller of the manager, with the service account that Kubernetes gives it. The order is not significant.
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import type { ControllerFactory } from "./controller.ts";
 import { attachDetachController } from "./controllers/attach-detach.ts";
 import { claimUsageController } from "./controllers/claim-usage.ts";

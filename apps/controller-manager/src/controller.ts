@@ -1,11 +1,18 @@
 // What all controllers share: their context, and a workqueue with workers.
 import type { ObjectReference } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Rng, type Timers } from "@triarch/base";
-import type { EventRecorder, KubeClient, KubeObject } from "@triarch/client/internal";
-import { createWorkQueue, runWorkers, workQueueMetrics, type WorkQueue } from "@triarch/informer/internal";
+import {
+  createWorkQueue,
+  type EventRecorder,
+  type KubeClient,
+  type KubeObject,
+  runWorkers,
+  type WorkQueue,
+  workQueueMetrics,
+} from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import type { EvictionLimits, Now } from "@triarch/reconcile";
-import { Counter, type Logger, type Registry } from "@triarch/telemetry/internal";
+import { Counter, type Logger, type Registry } from "@triarch/telemetry";
 import type { CredentialFlags } from "./credentials/options.ts";
 import type { NetworkFlags } from "./network-flags.ts";
 import { hasCode, isNamespaceTerminating } from "./toolkit/errors.ts";

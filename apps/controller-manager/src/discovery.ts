@@ -1,6 +1,6 @@
 // Lists the resources that the API serves, from aggregated discovery in two requests.
 import { parseUntrustedJson } from "@triarch/base";
-import type { KubeClient, ResourceRef } from "@triarch/client/internal";
+import type { KubeClient, ResourceRef } from "@triarch/client";
 
 const accept = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
 const freshness = { current: "Current" } as const;

@@ -1,7 +1,6 @@
 // Detects changes that other clients make to objects that a controller writes. The controller's own writes also arrive
 // as events, and must not trigger another reconcile.
-import type { KubeObject } from "@triarch/client/internal";
-import { objectKey, type Informer, type WorkQueue } from "@triarch/informer/internal";
+import { type Informer, type KubeObject, objectKey, type WorkQueue } from "@triarch/client";
 
 /** An object that another client changed is reconciled after this delay, which batches several changes. */
 const foreignChangeDelayMs = 1_000;

@@ -1,7 +1,7 @@
 // The garbage collector's writes. Each is conditional on the resourceVersion that the decision was based on, so a
 // concurrent change makes it fail and the object is reconciled again.
 import type { OwnerReference } from "@triarch/apimachinery";
-import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client";
 
 export class GarbageActions {
   readonly #client: KubeClient;
@@ -47,7 +47,8 @@ export class GarbageActions {
   }
 
   async dropOwners(ref: ResourceRef, object: KubeObject, uids: readonly string[]): Promise<void> {
-    const owners = ownersOf(object).filter((reference) => !uids.includes(reference.uid));
+    const dropped = new Set(uids);
+    const owners = ownersOf(object).filter((reference) => !dropped.has(reference.uid));
     if (owners.length === ownersOf(object).length) return;
     await this.#patch(ref, object, { ownerReferences: owners.length === 0 ? null : owners });
   }

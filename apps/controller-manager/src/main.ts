@@ -1,21 +1,23 @@
-// kube-controller-manager: one runs on each master, and the holder of the Lease runs the controllers.
+// kube-controller-manager: one runs on each server, and the holder of the Lease runs the controllers.
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { BalancedKubeClient, TokenSource } from "@triarch/client/internal";
+import { componentPorts } from "@triarch/apimachinery";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
+  type BalancedKubeClient,
   booleanFlag,
+  type Component,
   componentCommand,
+  type ComponentFlags,
   durationFlag,
+  type LeaderElectionFlags,
   runComponent,
   runElected,
+  type TokenSource,
   validateLeaderElectionFlags,
-  type Component,
-  type ComponentFlags,
-  type LeaderElectionFlags,
-} from "@triarch/component/internal";
+} from "@triarch/client";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { manageThreadMemory } from "@triarch/telemetry/internal";
+import { manageThreadMemory } from "@triarch/telemetry";
 import type { EvictionLimits } from "@triarch/reconcile";
 import type { ControllerOptions } from "./controller.ts";
 import { addCredentialFlags, type CredentialFlags, validateCredentialFlags } from "./credentials/options.ts";
@@ -58,7 +60,7 @@ function managerCommand(platform: Platform): Command {
     {
       name: "kube-controller-manager",
       description: "runs the controllers that reconcile the cluster with its desired state",
-      healthPort: 10_257,
+      healthPort: componentPorts.controllerManager,
     },
     { platform },
   )
@@ -85,13 +87,13 @@ function managerCommand(platform: Platform): Command {
     .option("--default-storage-class [boolean]", "create the local-path class if no class exists", booleanFlag, true)
     .option(
       "--use-service-account-credentials [boolean]",
-      "run each controller under its own service account; all masters must share the signing key",
+      "run each controller under its own service account; all servers must share the signing key",
       booleanFlag,
       false,
     );
   addCredentialFlags(command);
   addNetworkFlags(command);
-  addSecureMetricsFlags(command, 10_257);
+  addSecureMetricsFlags(command, componentPorts.controllerManager);
   return addLeaderElectionFlags(command);
 }
 

@@ -6,7 +6,7 @@ import {
   serviceAccountToken,
   type KubeClient,
   type TokenSource,
-} from "@triarch/client/internal";
+} from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { controllers } from "./all-controllers.ts";
 import { SharedInformers, type ControllerContext } from "./controller.ts";

@@ -1,7 +1,13 @@
 // Records a Warning event when a state that `noticesOf` finds has lasted. It reads the garbage collector's informers, which
 // cover every resource, and has an entry and a timer only for each object in such a state.
-import { apiVersionOf, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { objectKey, splitKey, type SharedInformer } from "@triarch/informer/internal";
+import {
+  apiVersionOf,
+  type KubeObject,
+  objectKey,
+  type ResourceRef,
+  type SharedInformer,
+  splitKey,
+} from "@triarch/client";
 import { nameOf, noticesOf, serviceNameLabel, uidOf, type Surroundings } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "./controller.ts";
 import { indexSlices } from "./service-pods.ts";

@@ -1,5 +1,5 @@
 // Follows --root-ca-file, so that pods receive a new CA without a restart of the controller manager.
-import { splitCertificates, watchFiles } from "@triarch/pki/internal";
+import { splitCertificates, watchFiles } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { ControllerOptions } from "./controller.ts";
 

@@ -1,7 +1,6 @@
 // Indexed lookups between Services and the pods that they select.
 import type { EndpointSlice, Pod, Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { serviceNameLabel, stableJson } from "@triarch/reconcile";
 import type { ControllerContext } from "./controller.ts";
 

@@ -1,7 +1,6 @@
 // Tracks the resourceVersions of a controller's own writes. Until the informer has seen them its cache is stale, and a
 // plan based on it would undo or repeat a write.
-import type { KubeObject } from "@triarch/client/internal";
-import { objectKey, type Informer } from "@triarch/informer/internal";
+import { type Informer, type KubeObject, objectKey } from "@triarch/client";
 
 /** The delay before the informer is checked again. */
 const recheckMs = 50;

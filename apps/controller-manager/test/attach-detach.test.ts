@@ -1,7 +1,7 @@
 // The attach/detach controller with its own role, against an API server. The test stands in for attacher and kubelets.
 import t from "tap";
 import { managedAttachAnnotation, type Event, type Node, type VolumeAttachment } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { nameOf } from "@triarch/reconcile";
 import { reportNode } from "./support/nodes.ts";
 import { preparePictures } from "./support/picture-facts.ts";

@@ -2,11 +2,11 @@
 import { join } from "node:path";
 import t from "tap";
 import type { CertificateSigningRequest as Csr, Secret } from "@triarch/apimachinery";
-import { bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth/internal";
-import { resourceRefs } from "@triarch/client/internal";
-import { certificateInfo, createCsr, ensureCa, ensureSigningKey, isIssuedBy } from "@triarch/pki/internal";
+import { bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
+import { resourceRefs } from "@triarch/client";
+import { certificateInfo, createCsr, ensureCa, ensureSigningKey, isIssuedBy } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { csrRef } from "../src/credentials/csr-controllers.ts";
 import { csrDeleteAtMs, csrPhase, nodeClientSigner } from "../src/credentials/csr-policy.ts";
 import { startCluster } from "./support/cluster.ts";

@@ -1,7 +1,7 @@
 // Quotas on custom resources: usage is counted without an informer, and released on deletion.
 import t from "tap";
 import type { ResourceQuota } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import t from "tap";
 import type { Job, PersistentVolumeClaim, Secret } from "@triarch/apimachinery";
-import { resourcePath, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { ensureSigningKey } from "@triarch/pki/internal";
+import { resourcePath, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import { ensureSigningKey } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { uidOf } from "@triarch/reconcile";
 import { ignore } from "../src/toolkit/errors.ts";

@@ -1,7 +1,7 @@
 // What releases the pods that a lost machine holds, and which of its pods stay.
 import t from "tap";
 import type { Lease, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { anyMachineOf, holderLease, holderRecordOf, outOfServiceKey, type HolderRecord } from "@triarch/failover";
 import { namespace, unreachable, withNodes } from "./support/guarded-nodes.ts";
 

@@ -1,9 +1,9 @@
 // The node IPAM and load balancer controllers, on a real API server.
 import t from "tap";
 import { parseAddressPool, type Event, type Node, type Service, type ServiceSpec } from "@triarch/apimachinery";
-import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
+import { resourceRefs, type ResourceRef } from "@triarch/client";
 import { ingressIps } from "@triarch/reconcile";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { podRanges } from "../src/network-flags.ts";
 import { nodeNames, startCluster } from "./support/cluster.ts";
 

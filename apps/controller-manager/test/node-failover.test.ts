@@ -1,6 +1,6 @@
 import t from "tap";
-import type { Node, VolumeAttachment } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { guardLeaseName, type Node, type VolumeAttachment } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
 import { challengeCondition, conditionOf as podCondition, isCleared } from "@triarch/failover";
 import { nameOf } from "@triarch/reconcile";
 import { claimed, createClaim, local, namespace, status, unreachable, withNodes } from "./support/guarded-nodes.ts";
@@ -142,7 +142,7 @@ await t.test("a single writer that also writes to a hostPath stays on its lost m
 );
 
 await t.test("a successor is cleared only while its predecessor's node responds", { timeout: 120_000 }, (t) =>
-  withNodes(3, 10_000, async ({ client, time, until, unreadyNodes, outdated, deploy, podsOf, hasEvent }) => {
+  withNodes(3, 10_000, async ({ client, time, until, unreadyNodes, unguarded, deploy, podsOf, hasEvent }) => {
     await createClaim(client, { nfs: { server: "nfs.example.com", path: "/" } });
     await deploy("replicaSets", "writer", { ...claimed, terminationGracePeriodSeconds: 0 });
     const on = (node: string) => podsOf("writer").find(({ spec }) => spec?.nodeName === node) ?? {};
@@ -171,14 +171,16 @@ await t.test("a successor is cleared only while its predecessor's node responds"
     await addBarePod("later");
     await time.sleep(3_000);
     t.notOk(hasClearance("later"), "an earlier response does not count");
-    outdated.add("n1");
+    unguarded.add("n1");
+    await time.sleep(1_000);
+    await client.delete(resourceRefs.leases, { namespace: "kube-system", name: guardLeaseName("n1") });
     await until(() => hasClearance("later"));
 
     unreadyNodes.add("n1");
     await until(() => hasEvent("NodeNotReady"));
     await addBarePod("last");
     await time.sleep(5_000);
-    t.notOk(hasClearance("last"), "a kubelet of 0.4.0 must at least be ready");
+    t.notOk(hasClearance("last"), "a kubelet without a guard must at least be ready");
     await client.delete(pods, key, { gracePeriodSeconds: 0 });
     await until(() => hasClearance("last") && isCleared(on("n2")));
   }),
@@ -202,7 +204,7 @@ await t.test("a pod that is fenced in place stays ready until there is a proof",
       const [plain = 0, db = 0] = await Promise.all(["plain", "db"].map((app) => secondsUntil(() => isUnready(app))));
       t.ok(plain < 15 && db >= 25 && db < 35, `after ${db} s, and another pod after ${plain} s`);
       await until(() => conditionOf("n3")?.reason === "NoProof");
-      t.same([nodesOf("db"), isUnready("old")], ["n1", false], "a node of 0.4.0 has not stopped its own");
+      t.same([nodesOf("db"), isUnready("old")], ["n1", false], "a commitment without an id proves nothing");
       const taints = [{ key: "node.kubernetes.io/out-of-service", effect: "NoSchedule" }];
       await client.patch(nodes, { name: "n3" }, { spec: { taints } }, { type: "merge" });
       await until(() => isUnready("old"));

@@ -2,7 +2,7 @@
 import t from "tap";
 import { microTimeText, type Lease, type Node, type Pod } from "@triarch/apimachinery";
 import type { Timer } from "@triarch/base";
-import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 import { intercept } from "./support/intercept.ts";
 import { withVirtualCluster, type VirtualCluster } from "./support/virtual-cluster.ts";
 

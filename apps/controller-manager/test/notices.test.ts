@@ -1,7 +1,7 @@
 // Whatever the controllers ignore or wait for is reported with its remedy, at a bounded rate.
 import t from "tap";
 import type { Event } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { noticesOf } from "@triarch/reconcile";
 import { namespace, readFixture } from "./support/fixtures.ts";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";

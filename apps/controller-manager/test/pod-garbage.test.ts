@@ -1,7 +1,7 @@
 // --terminated-pod-gc-threshold
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 const namespace = "default";

@@ -1,7 +1,7 @@
 // A validating policy's status reports the type errors in its expressions.
 import t from "tap";
 import type { ValidatingAdmissionPolicy } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { pollMs, withVirtualCluster } from "./support/virtual-cluster.ts";
 
 t.setTimeout(60_000);

@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { Lease, Namespace, ServiceAccount } from "@triarch/apimachinery";
-import { adminToken, standaloneMaster, startApiServer } from "@triarch/apiserver";
+import { adminToken, standaloneServer, startApiServer } from "@triarch/apiserver";
 import { seededRng, systemClock } from "@triarch/base";
-import { ApiError, createKubeClient, renderKubeconfig, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { ApiError, createKubeClient, renderKubeconfig, resourceRefs, type KubeClient } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 
 const isNotFound = (error: unknown): boolean => error instanceof ApiError && error.code === 404;
 
@@ -27,18 +27,21 @@ async function accountOf(client: KubeClient, namespace: string): Promise<Service
 t.test("one leads, and another when it stops", async (t) => {
   const dataDir = mkdtempSync(join(tmpdir(), "controller-manager-"));
   const token = "sesame";
-  const master = await startApiServer({
-    ...(await standaloneMaster({
-      dataDir,
-      port: 0,
-      token,
-      secure: false,
-      serviceCidr: "10.96.0.0/16",
-      logLevels: "silent",
-    })),
+  const apiServer = await startApiServer({
+    ...(await standaloneServer(
+      {
+        dataDir,
+        port: 0,
+        token,
+        secure: false,
+        serviceCidr: "10.96.0.0/16",
+        logLevels: "silent",
+      },
+      { platform },
+    )),
     tokens: [adminToken(token)],
   });
-  const [address] = master.addresses;
+  const [address] = apiServer.addresses;
   const server = `http://${address?.host}:${address?.port}`;
   const access = { servers: [server], token, insecureSkipTlsVerify: false };
   const kubeconfig = join(dataDir, "kubeconfig");
@@ -48,7 +51,7 @@ t.test("one leads, and another when it stops", async (t) => {
   t.teardown(async () => {
     for (const child of children.values()) child.kill("SIGKILL");
     await client.close();
-    await master.close();
+    await apiServer.close();
     rmSync(dataDir, { recursive: true, force: true });
   });
   for (const name of ["first", "second"]) {

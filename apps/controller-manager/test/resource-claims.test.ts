@@ -1,7 +1,7 @@
 // The controllers of ResourceClaims and device taints, each with only its role. The test allocates the claims.
 import t from "tap";
 import type { DeviceTaintRule, DeviceToleration, Pod, ResourceQuota } from "@triarch/apimachinery";
-import { ApiError, type KubeClient, resourceRefs, TransportError } from "@triarch/client/internal";
+import { ApiError, type KubeClient, resourceRefs, TransportError } from "@triarch/client";
 import { type Claim, claimFinalizer } from "@triarch/device-allocation";
 import { withNodes } from "./support/guarded-nodes.ts";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";

@@ -1,7 +1,7 @@
 // An aggregated ClusterRole has the rules of the roles that it selects.
 import t from "tap";
 import type { ClusterRole, PolicyRule } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { pollMs, withVirtualCluster } from "./support/virtual-cluster.ts";
 
 t.setTimeout(60_000);

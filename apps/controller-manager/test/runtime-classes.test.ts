@@ -1,7 +1,7 @@
 // The handlers that nodes report get RuntimeClasses.
 import t from "tap";
 import type { Node, RuntimeClass } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 t.setTimeout(60_000);

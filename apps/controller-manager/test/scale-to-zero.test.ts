@@ -1,7 +1,7 @@
 // An autoscaler with `minReplicas: 0`, and the generations in its status.
 import t from "tap";
 import type { Deployment, HorizontalPodAutoscaler } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient, type KubeObject } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient, type KubeObject } from "@triarch/client";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 const { horizontalPodAutoscalers: ref, deployments } = resourceRefs;

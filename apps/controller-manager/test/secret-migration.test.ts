@@ -1,7 +1,7 @@
 // A StorageVersionMigration of Secrets after the encryption key of a running API server has changed.
 import t from "tap";
 import type { StorageVersionMigration } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { parseEncryptionConfiguration, transformerFor, type Transformer } from "@triarch/encryption";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 

@@ -1,7 +1,7 @@
 import t from "tap";
 import type { ConfigMap } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
-import { waitFor } from "@triarch/time";
+import { ApiError, resourceRefs } from "@triarch/client";
+import { waitFor } from "@triarch/test-support";
 import { controllers } from "../src/all-controllers.ts";
 import type { SharedInformers } from "../src/toolkit/shared-informers.ts";
 import { startCluster } from "./support/cluster.ts";

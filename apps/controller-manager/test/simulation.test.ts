@@ -2,11 +2,10 @@
 // event, and the end states must be equal. SEEDS=3,4 selects other seeds. A seed fixes the sequence of faults, but not
 // the order in which the API server sees concurrent requests.
 import t from "tap";
-import type { DaemonSet, Deployment, Job, Pod, StatefulSet } from "@triarch/apimachinery";
+import { isReady, type DaemonSet, type Deployment, type Job, type Pod, type StatefulSet } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { namespaceIndex } from "@triarch/informer/internal";
-import { finishedCondition, isActive, isReady, nameOf } from "@triarch/reconcile";
+import { type KubeObject, namespaceIndex, type ResourceRef, resourceRefs } from "@triarch/client";
+import { finishedCondition, isActive, nameOf } from "@triarch/reconcile";
 import { Faults } from "./support/faults.ts";
 import { preparePictures } from "./support/picture-facts.ts";
 import { withVirtualCluster, type VirtualCluster } from "./support/virtual-cluster.ts";

@@ -1,15 +1,15 @@
 // A new template reaches the controllers before the news that the old pods are ready.
 import t from "tap";
-import type { Pod } from "@triarch/apimachinery";
+import { isReady, type Pod } from "@triarch/apimachinery";
 import {
-  resourceRefs,
   type KubeClient,
   type KubeObject,
+  namespaceIndex,
   type ResourceRef,
+  resourceRefs,
   type WatchOptions,
-} from "@triarch/client/internal";
-import { namespaceIndex } from "@triarch/informer/internal";
-import { isActive, isReady } from "@triarch/reconcile";
+} from "@triarch/client";
+import { isActive } from "@triarch/reconcile";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 const { daemonSets, deployments, statefulSets } = resourceRefs;

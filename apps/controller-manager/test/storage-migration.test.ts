@@ -1,7 +1,7 @@
 // StorageVersionMigrations, judged by the rows in the store.
 import t from "tap";
 import type { CustomResourceDefinition, StorageVersionMigration } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, resourceRefs, type KubeClient, type ResourceRef } from "@triarch/client";
 import { withVirtualCluster } from "./support/virtual-cluster.ts";
 
 const { storageVersionMigrations: migrationRef, customResourceDefinitions: definitionRef } = resourceRefs;

@@ -1,9 +1,9 @@
 // The publisher of the API servers' trust bundle and the cleaner of pod certificate requests, each with its own role.
 import t from "tap";
-import { base64Text, type ClusterTrustBundle, type PodCertificateRequest } from "@triarch/apimachinery";
-import { ApiError, type KubeClient, resourceRefs, type ResourceRef } from "@triarch/client/internal";
-import { createCa, createStubRequest, issueCertificate } from "@triarch/pki/internal";
-import { FakeClock } from "@triarch/time";
+import type { ClusterTrustBundle, PodCertificateRequest } from "@triarch/apimachinery";
+import { ApiError, type KubeClient, resourceRefs, type ResourceRef } from "@triarch/client";
+import { createCa, createStubRequest, issueCertificate } from "@triarch/pki";
+import { FakeClock } from "@triarch/test-support";
 import { startCluster } from "./support/cluster.ts";
 
 const { clusterTrustBundles: bundleRef, podCertificateRequests: requestRef } = resourceRefs;
@@ -84,7 +84,7 @@ t.test("a pod's request is deleted after 15 minutes", async (t) => {
   const time = new FakeClock();
   const cluster = await startCluster({ time });
   t.teardown(() => cluster.close());
-  const stubPKCS10Request = base64Text((await createStubRequest("ED25519")).requestDer);
+  const stubPKCS10Request = (await createStubRequest("ED25519")).requestDer.toBase64();
   const pod = {
     podName: "p",
     podUID: "1",

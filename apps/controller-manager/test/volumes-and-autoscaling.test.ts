@@ -6,7 +6,7 @@ import type {
   PersistentVolume,
   PersistentVolumeClaim,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { nameOf } from "@triarch/reconcile";
 import { bindingRef } from "../src/controllers/rancher-provisioner.ts";
 import { preparePictures } from "./support/picture-facts.ts";

@@ -1,8 +1,8 @@
 // The addresses that kube-proxy adds to interfaces. They carry our protocol number as their metric, which identifies them.
 import { routeProtocol } from "@triarch/cni";
-import { networkReader, runCommand, tryCommand } from "@triarch/machine/internal";
+import { networkReader, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 
 export interface OwnAddress {
   readonly ip: string;

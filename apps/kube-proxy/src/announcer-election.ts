@@ -1,10 +1,10 @@
 // Which node announces a load balancer address. Every node computes the same ranking by rendezvous hashing, and
 // announces the address if all nodes ranked above it are down. The API servers take no part in a failover.
 import { hash } from "node:crypto";
-import { assignmentOf, isOnHostAddresses, type Node, type Service } from "@triarch/apimachinery";
-import { objectKey } from "@triarch/informer/internal";
-import { hostCidr, networkCidr } from "@triarch/service-rules";
-import { internalIps, isReady, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
+import { assignmentOf, isOnHostAddresses, isReady, type Node, type Service } from "@triarch/apimachinery";
+import { objectKey } from "@triarch/client";
+import { hostCidr, networkCidr } from "@triarch/packet-rules";
+import { internalIps, apiServerIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import { isPlainIp } from "./flags.ts";
 
 export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
@@ -25,7 +25,7 @@ export function candidacies(
   serverIps: readonly string[] = [],
 ): Candidacy[] {
   // Announcing a host's address would take all of that host's traffic.
-  const hostIps = [...serverIps, ...masterIps(view.slices), ...view.nodes.list().flatMap(nodeIps)];
+  const hostIps = [...serverIps, ...apiServerIps(view.slices), ...view.nodes.list().flatMap(nodeIps)];
   const hosts = new Set(hostIps.map((ip) => networkCidr(hostCidr(ip))));
   const isFree = (ip: string): boolean => !hosts.has(networkCidr(hostCidr(ip)));
   const nodes = view.nodes

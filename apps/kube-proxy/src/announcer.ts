@@ -1,11 +1,11 @@
 // Holds the load balancer addresses that this node is elected for, so that the kernel responds to ARP and NDP for them.
 // Two holders at once do no harm, because every node has the Service's rules.
 import { get } from "node:http";
-import { announceAddress, AnnounceError } from "@triarch/announcer";
+import { announceAddress, AnnounceError } from "@triarch/machine";
 import { isOnHostAddresses } from "@triarch/apimachinery";
 import { connectedLink, linkWithAddress, listLinks, type Link } from "@triarch/cni";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import { heldAddresses, holdAddresses, releaseAddress, type OwnAddress } from "./addresses.ts";
 import { candidacies, type Candidacy } from "./announcer-election.ts";
 import { internalIps, type ClusterView } from "./cluster-state.ts";

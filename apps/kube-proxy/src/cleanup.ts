@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { messageOf } from "@triarch/base";
 import { HostPortFile, listLinks, syncRouting } from "@triarch/cni";
 import { RuleSet, type IpFamily } from "@triarch/iptables";
-import { itemsRemovedBy, type RemovedBy } from "@triarch/machine/internal";
+import { itemsRemovedBy, type RemovedBy } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { removeLink, syncRoutingRules } from "@triarch/wireguard";
 import { heldAddresses, releaseAddress } from "./addresses.ts";

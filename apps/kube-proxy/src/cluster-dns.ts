@@ -4,12 +4,14 @@ import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { isDeepStrictEqual } from "node:util";
 import { containsAddress } from "@triarch/apimachinery";
-import { decodeText } from "@triarch/base";
+import { decodeText, systemTimers } from "@triarch/base";
 import { linkWithAddress, listLinks } from "@triarch/cni";
 import {
   Forwarder,
   parseNameServers,
+  parseSearchDomains,
   resolveQuestion,
+  SearchDomains,
   serversFor,
   startDnsServer,
   type DnsServer,
@@ -17,9 +19,9 @@ import {
   type ResolverOptions,
   type ZoneSource,
 } from "@triarch/dns";
-import { namespaceIndex, objectKey } from "@triarch/informer/internal";
+import { namespaceIndex, objectKey } from "@triarch/client";
 import type { Section } from "@triarch/iptables";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import { holdAddresses } from "./addresses.ts";
 import { serviceKeyOf } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
@@ -35,6 +37,7 @@ const fallbackPort = 10053;
 export function clusterDnsLoop(context: ProxyContext): SyncLoop {
   const { flags, component, resources } = context;
   let upstreams: readonly NameServer[] = [];
+  let searchDomains: readonly string[] = [];
   const forwarding = new DnsConfigMap(context, kubeDnsSource, () => loop.request());
   const custom = new DnsConfigMap(context, customSource, () => loop.request());
   const servers = (name: string): readonly NameServer[] => serversFor(forwarding.config, name, upstreams);
@@ -49,6 +52,13 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
     custom: () => custom.config?.resolve,
     rng: component.rng,
   };
+  const resolver = new SearchDomains({
+    resolve: (question, origin) => resolveQuestion(zone, question, 0, origin),
+    domains: () => searchDomains,
+    clusterDomain: flags.clusterDomain,
+    clock: component.clock,
+    timers: systemTimers,
+  });
   const unserved = new Set(flags.clusterDns);
   const loop = new SyncLoop("cluster DNS", flags.syncPeriod, async () => {
     if (await forwarding.update()) forwarder.flush();
@@ -58,12 +68,14 @@ export function clusterDnsLoop(context: ProxyContext): SyncLoop {
       "forever",
     );
     for (const ip of unserved) {
-      const server = await listen(ip, zone, context);
+      const server = await listen(ip, resolver, context);
       resources.defer(() => server.close());
       unserved.delete(ip);
       context.setSection(familyOf(ip), `dns ${ip}`, dnsRules(ip, server.port));
     }
-    const hostServers = await upstreamServers(flags);
+    const resolvConf = await readResolvConf(flags);
+    searchDomains = parseSearchDomains(resolvConf);
+    const hostServers = upstreamServers(flags, resolvConf);
     if (!isDeepStrictEqual(hostServers, upstreams)) upstreams = hostServers;
   });
   return loop;
@@ -79,13 +91,13 @@ async function missingAddresses(ips: readonly string[]): Promise<readonly string
   return ips.filter((ip) => linkWithAddress(links, ip) === undefined);
 }
 
-async function listen(host: string, zone: ResolverOptions, { component, metrics }: ProxyContext): Promise<DnsServer> {
+async function listen(host: string, resolver: SearchDomains, { component, metrics }: ProxyContext): Promise<DnsServer> {
   const start = (port: number): Promise<DnsServer> =>
     startDnsServer({
       host,
       port,
       resolve: async (question, origin) => {
-        const resolution = await resolveQuestion(zone, question, 0, origin);
+        const resolution = await resolver.resolve(question, origin);
         metrics.dnsResponses.inc({ rcode: resolution.rcode });
         return resolution;
       },
@@ -106,14 +118,19 @@ function dnsRules(ip: string, port: number): Section {
 }
 
 /** The process shares the host's loopback interface, so the stub of systemd-resolved is a valid upstream. */
-async function upstreamServers({ dnsUpstream, resolvConf, clusterDns }: ProxyFlags): Promise<NameServer[]> {
+function upstreamServers({ dnsUpstream, clusterDns }: ProxyFlags, resolvConf: string): NameServer[] {
   if (dnsUpstream.length > 0) return dnsUpstream.map((host) => ({ host, port: 53 }));
+  return parseNameServers(resolvConf).filter(({ host }) => !clusterDns.includes(host));
+}
+
+async function readResolvConf({ dnsUpstream, resolvConf }: ProxyFlags): Promise<string> {
   const bytes = await readFile(resolvConf).catch((error: NodeJS.ErrnoException) => {
     // An offline host may have no resolv.conf.
-    if (error.code === "ENOENT" && ["", "/etc/resolv.conf"].includes(resolvConf)) return new Uint8Array();
+    const isAbsent = error.code === "ENOENT" && ["", "/etc/resolv.conf"].includes(resolvConf);
+    if (isAbsent || dnsUpstream.length > 0) return new Uint8Array();
     throw new Error(`cannot read --resolv-conf: ${error.message}`);
   });
-  return parseNameServers(decodeText(bytes)).filter(({ host }) => !clusterDns.includes(host));
+  return decodeText(bytes);
 }
 
 function zoneSource({ view, podReachability }: ProxyContext): ZoneSource {

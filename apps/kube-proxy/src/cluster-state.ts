@@ -1,10 +1,23 @@
 // The Services, their ranges, EndpointSlices and Nodes that every part of kube-proxy reads.
-import { hostAddresses, type EndpointSlice, type Node, type Service, type ServiceCIDR } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { Component } from "@triarch/component/internal";
-import { createInformer, type Informer, type Lister } from "@triarch/informer/internal";
+import {
+  hostAddresses,
+  isPort,
+  isReady,
+  type EndpointSlice,
+  type Node,
+  type Service,
+  type ServiceCIDR,
+} from "@triarch/apimachinery";
+import {
+  type Component,
+  createInformer,
+  type Informer,
+  type KubeClient,
+  type Lister,
+  resourceRefs,
+} from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import { containsAddress, networkCidr } from "@triarch/service-rules";
+import { containsAddress, networkCidr } from "@triarch/packet-rules";
 import { isPlainIp } from "./flags.ts";
 import type { Problem } from "./problem-reporter.ts";
 
@@ -21,7 +34,7 @@ export interface ClusterView {
   readonly nodes: Lister<Node>;
 }
 
-/** Its endpoints are the masters. */
+/** Its endpoints are the servers. */
 export const apiService = "default/kubernetes";
 
 export const serviceIndexes = {
@@ -67,17 +80,13 @@ export function nodeIps(node: Node | undefined): string[] {
   return (node?.status?.addresses ?? []).map(({ address }) => address).filter(isPlainIp);
 }
 
-export function masterIps(slices: Lister<EndpointSlice>): string[] {
+export function apiServerIps(slices: Lister<EndpointSlice>): string[] {
   return slices.byIndex("service", apiService).flatMap(sliceIndexes.ip).filter(isPlainIp);
 }
 
 export function apiPorts(slices: Lister<EndpointSlice>): number[] {
   const ports = slices.byIndex("service", apiService).flatMap((slice) => slice.ports ?? []);
   return ports.flatMap(({ port }) => port ?? []).filter(isPort);
-}
-
-export function isPort(value: number): boolean {
-  return Number.isInteger(value) && value >= 1 && value <= 65_535;
 }
 
 /** In canonical form, without malformed ones. */
@@ -121,10 +130,6 @@ export function nodeProblems(node: Node | undefined, clusterCidrs: readonly stri
 
 function declaredPodCidrs(node: Node | undefined): readonly string[] {
   return node?.spec?.podCIDRs ?? (node?.spec?.podCIDR === undefined ? [] : [node.spec.podCIDR]);
-}
-
-export function isReady(node: Node): boolean {
-  return node.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
 }
 
 /** Calls the handler for changes of nodes other than heartbeats. */

@@ -1,14 +1,17 @@
-// Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost master or node.
+// Deletes the conntrack entries of UDP flows to endpoints that are gone, and of connections to a lost server or node.
 import { listLinks } from "@triarch/cni";
-import { CommandError, runCommand, tryCommand } from "@triarch/machine/internal";
+import { CommandError, outputOf, tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf, staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/service-rules";
+import { familyOf, staleUdpFlows, type IpFamily, type UdpFlow, type UdpFrontend } from "@triarch/packet-rules";
 
 /** Must run after the rules are written, or the next packet would recreate the entry. */
 export async function clearStaleFlows(family: IpFamily, frontends: readonly UdpFrontend[]): Promise<void> {
   if (frontends.length === 0) return;
   const udp = ["-f", family.toLowerCase(), "-p", "udp"];
-  const flows = parseFlows(await runCommand("conntrack", ["-L", ...udp], { platform: systemPlatform }));
+  const listing = await tryCommand("conntrack", ["-L", ...udp], { platform: systemPlatform });
+  // Without a flow it prints only a count, as an error message.
+  const hasNone = listing.exitCode === 0 && /\b0 flow entries/.test(listing.stderr);
+  const flows = hasNone ? [] : parseFlows(outputOf("conntrack -L", listing));
   const localIps = new Set((await listLinks()).flatMap((link) => link.addresses.map(({ ip }) => ip)));
   const filters = staleUdpFlows(flows, frontends, localIps).map(
     ({ destination, replySource }) =>

@@ -1,5 +1,4 @@
-import type { KubeClient } from "@triarch/client/internal";
-import type { Component } from "@triarch/component/internal";
+import type { Component, KubeClient } from "@triarch/client";
 import type { Fallback, IpFamily, Section } from "@triarch/iptables";
 import type { ClusterInformers, ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";

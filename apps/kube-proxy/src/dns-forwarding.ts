@@ -4,7 +4,7 @@ import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ConfigMap } from "@triarch/apimachinery";
 import { decodeText } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { createInformer, type Informer, resourceRefs } from "@triarch/client";
 import {
   ForwardingConfigError,
   loadCustomConfig,
@@ -12,7 +12,6 @@ import {
   type CustomConfig,
   type ForwardingConfig,
 } from "@triarch/dns";
-import { createInformer, type Informer } from "@triarch/informer/internal";
 import { systemPlatform } from "@triarch/platform";
 import type { ProxyContext } from "./context.ts";
 

@@ -1,6 +1,7 @@
 // The command line of kube-proxy.
 import { isIP } from "node:net";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { componentPorts } from "@triarch/apimachinery";
 import { tunnelPort, type RoutingMode } from "@triarch/cni";
 import {
   addSecureMetricsFlags,
@@ -10,9 +11,9 @@ import {
   portFlag,
   portsFlag,
   type ComponentFlags,
-} from "@triarch/component/internal";
+} from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf, hostCidr, networkCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr, networkCidr } from "@triarch/packet-rules";
 
 export interface ProxyFlags extends ComponentFlags {
   readonly kubeconfig?: string;
@@ -53,8 +54,11 @@ export interface ProxyFlags extends ComponentFlags {
 export function proxyCommand(): Command {
   const description = "Implements Services, pod routing, cluster DNS and NetworkPolicy in this network namespace";
   return addSecureMetricsFlags(
-    componentCommand({ name: "kube-proxy", description, healthPort: 10249 }, { platform: systemPlatform }),
-    10249,
+    componentCommand(
+      { name: "kube-proxy", description, healthPort: componentPorts.proxyMetrics },
+      { platform: systemPlatform },
+    ),
+    componentPorts.proxyMetrics,
   )
     .option("--kubeconfig <file>", "kubeconfig for the API servers")
     .option("--node-name <name>", "name of this node", "")
@@ -82,7 +86,7 @@ export function proxyCommand(): Command {
     .option("--site <name>", "hosts of one site reach each other at their private addresses")
     .option("--private-address <ip>", "this host's address in its site", (ip) => ipsFlag(ip)[0])
     .option("--direct-ports <ports>", "on a server: the TCP ports that work without WireGuard", portsFlag)
-    .option("--tunnel-peer <ips>", "hosts other than nodes and masters that reach pods over VXLAN", ipsFlag, [])
+    .option("--tunnel-peer <ips>", "hosts other than nodes and servers that reach pods over VXLAN", ipsFlag, [])
     .option("--server-ip <ips>", "addresses of servers, beside those that the API publishes", ipsFlag, [])
     .option(
       "--virtual-ip <ip>",
@@ -97,7 +101,12 @@ export function proxyCommand(): Command {
     )
     .option("--pod-client-cidrs <cidrs>", "outside networks that may reach pods, cluster IPs and DNS", networksFlag, [])
     .option("--network-policy [boolean]", "enforce NetworkPolicy", booleanFlag, true)
-    .option("--healthz-port <port>", "port of /healthz on all addresses; the same on every node", portFlag, 10256)
+    .option(
+      "--healthz-port <port>",
+      "port of /healthz on all addresses; the same on every node",
+      portFlag,
+      componentPorts.proxyHealth,
+    )
     .addOption(
       new Option("--sync-period <duration>", "minimum interval of checks for outside changes to rules and routes")
         .argParser(durationFlag)

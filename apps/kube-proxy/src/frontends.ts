@@ -1,7 +1,7 @@
 // What users have published on this host's addresses, as `triarch doctor` reads it from /frontends. Pure.
 import type { Service } from "@triarch/apimachinery";
 import type { HostPortPod } from "@triarch/cni";
-import { containsAddress, servicePorts, type HostGuard, type IpFamily } from "@triarch/service-rules";
+import { containsAddress, servicePorts, type HostGuard, type IpFamily } from "@triarch/packet-rules";
 import { mayOpenOn, type HostPort } from "./host-ports/host-port-rules.ts";
 
 export interface Frontend {

@@ -2,10 +2,11 @@
 import { once } from "node:events";
 import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { pipeline } from "node:stream";
 import type { Service } from "@triarch/apimachinery";
-import { objectKey } from "@triarch/informer/internal";
-import { limitConnections } from "@triarch/listener/internal";
+import { systemTimers } from "@triarch/base";
+import { objectKey } from "@triarch/client";
+import { joinStreams, limitConnections } from "@triarch/net";
+import { isClusterCaller } from "./cluster-callers.ts";
 import type { ProxyContext } from "./context.ts";
 import { isPlainIp } from "./flags.ts";
 import { proxyHealthReport } from "./health-report.ts";
@@ -85,13 +86,16 @@ function healthz(context: ProxyContext): Listener {
   const { flags, isHealthy, lastSyncMs, view, prober, reachability, podReachability, component } = context;
   const create = (): Server =>
     createHealthServer((request, response) => {
-      if (request.method === "POST" && request.url?.startsWith(suspectPath) === true) {
-        const name = request.url.slice(suspectPath.length);
+      const { url = "", method, socket } = request;
+      const [isSuspicion, reportRequest] = [method === "POST" && url.startsWith(suspectPath), parseReportRequest(url)];
+      if ((isSuspicion || reportRequest) && !isClusterCaller(socket.remoteAddress ?? "", flags.clusterCidr, view()))
+        return void response.writeHead(403).end();
+      if (isSuspicion) {
+        const name = url.slice(suspectPath.length);
         reachability.suspect(name);
         podReachability.suspect(name);
         return void response.writeHead(202).end();
       }
-      const reportRequest = parseReportRequest(request.url ?? "");
       if (reportRequest !== undefined) {
         return void podReachability.serveReport(reportRequest).then((report) => {
           response.writeHead(report === undefined ? 503 : 200, { "content-type": "application/json" });
@@ -99,7 +103,7 @@ function healthz(context: ProxyContext): Listener {
         });
       }
       if (probesPaths(flags)) response.setHeader(probeHeader, "1");
-      const { statusCode, body } = proxyHealthReport(request.url ?? "", {
+      const { statusCode, body } = proxyHealthReport(url, {
         isHealthy: isHealthy(),
         lastSyncMs: lastSyncMs(),
         nowMs: component.clock.nowMs(),
@@ -138,7 +142,7 @@ function loopbackNodePorts({ spec }: Service): Listener[] {
     if (!isPlainIp(host) || port < 1 || port > 65_535) return [];
     const options = { allowHalfOpen: true, noDelay: true };
     const relay = (client: Socket): void =>
-      void pipeline(client, connect({ ...options, host, port }), client, () => client.destroy());
+      joinStreams(client, connect({ ...options, host, port }), { timers: systemTimers });
     return [{ port: nodePort, identity: `${host} ${port}`, create: () => createServer(options, relay) }];
   });
 }

@@ -8,7 +8,7 @@ import {
   wantedLbPool,
   type Service,
 } from "@triarch/apimachinery";
-import { containsAddress, type ProtectedHosts } from "@triarch/service-rules";
+import { containsAddress, type ProtectedHosts } from "@triarch/packet-rules";
 import { excludeLabel } from "./announcer-election.ts";
 import type { ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";

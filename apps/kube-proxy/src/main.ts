@@ -1,7 +1,7 @@
 // kube-proxy: one process per node, and one with `--host` on each other host that must reach pods and Services.
-import { runComponent } from "@triarch/component/internal";
+import { runComponent } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import { manageThreadMemory } from "@triarch/telemetry/internal";
+import { manageThreadMemory } from "@triarch/telemetry";
 import { proxyCommand } from "./flags.ts";
 import { runProxy } from "./run-proxy.ts";
 

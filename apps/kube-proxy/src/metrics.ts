@@ -1,4 +1,4 @@
-import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry";
 
 export interface ProxyMetrics {
   readonly syncDuration: Histogram;

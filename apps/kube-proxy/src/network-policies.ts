@@ -1,12 +1,10 @@
 // Enforces NetworkPolicy for this node's pods. Pods and namespaces are watched only once a policy exists.
 import { hash } from "node:crypto";
 import type { Namespace, NetworkPolicy, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { createInformer, namespaceIndex } from "@triarch/informer/internal";
+import { createInformer, namespaceIndex, resourceRefs } from "@triarch/client";
 import type { IpFamily, Section } from "@triarch/iptables";
-import { planPolicies, policyChain, policyChainPrefix, type PolicyPlan } from "@triarch/network-policy";
+import { familyOf, planPolicies, policyChain, policyChainPrefix, type PolicyPlan } from "@triarch/packet-rules";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf } from "@triarch/service-rules";
 import { onNodeChange, podCidrsOf } from "./cluster-state.ts";
 import type { ProxyContext } from "./context.ts";
 import type { Ownership } from "./ownership.ts";

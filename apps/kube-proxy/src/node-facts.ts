@@ -1,7 +1,8 @@
 // Collects what the rules of `node-rules.ts` depend on. Cost: linear in the nodes.
 import { networkInterfaces } from "node:os";
-import { containsAddress, hostCidr, networkCidr, type ProtectedHosts } from "@triarch/service-rules";
-import { apiPorts, internalIps, isPort, masterIps, podCidrsOf, type ClusterInformers } from "./cluster-state.ts";
+import { componentPorts, isPort } from "@triarch/apimachinery";
+import { containsAddress, hostCidr, networkCidr, type ProtectedHosts } from "@triarch/packet-rules";
+import { apiPorts, internalIps, apiServerIps, podCidrsOf, type ClusterInformers } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 import type { NodeFacts } from "./node-rules.ts";
 import { tunnelSources } from "./pod-routing.ts";
@@ -9,7 +10,7 @@ import { metricsPorts } from "./protected-hosts.ts";
 import type { Tunnel } from "./wireguard/tunnel.ts";
 
 /** The authenticated ports of a server's controller manager and scheduler. */
-const serverMetricsPorts = [10_257, 10_259];
+const serverMetricsPorts = [componentPorts.controllerManager, componentPorts.scheduler];
 
 export function readNodeFacts(
   flags: ProxyFlags,
@@ -24,7 +25,7 @@ export function readNodeFacts(
   // Not `hosts.serverIps`, which keeps the addresses of servers that have been removed.
   const hostIps = [
     ...informers.nodes.lister.list().flatMap(internalIps),
-    ...masterIps(informers.slices.lister),
+    ...apiServerIps(informers.slices.lister),
     ...flags.tunnelPeer,
   ];
   return {

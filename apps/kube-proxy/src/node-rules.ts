@@ -1,10 +1,10 @@
 // The rules that Kubernetes leaves to a network provider: forwarding, masquerading of pod egress, and host ports we use.
 // Pure. They come before the host's firewall, so each rule that accepts names a source or a port that a user has published.
-import { guardPort } from "@triarch/apimachinery";
+import { componentPorts } from "@triarch/apimachinery";
 import { tunnelName } from "@triarch/cni";
 import type { IpFamily, Jump, Section } from "@triarch/iptables";
-import { hostNames } from "@triarch/machine/internal";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { hostNames } from "@triarch/machine";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import type { ProxyFlags } from "./flags.ts";
 import { connectionMatch, hostPortJumps, type HostPort } from "./host-ports/host-port-rules.ts";
 import { jumps } from "./jumps.ts";
@@ -121,7 +121,10 @@ function sourceRules({ flags, family, cluster, hostIps, wireGuard }: Scope): str
 
 function inputRules({ flags, own, podFacingPorts }: Scope): string[] {
   if (flags.host) return [];
-  const memberPorts = [flags.healthzPort, ...(flags.reservedPorts.includes(guardPort) ? [guardPort] : [])];
+  const memberPorts = [
+    flags.healthzPort,
+    ...(flags.reservedPorts.includes(componentPorts.guard) ? [componentPorts.guard] : []),
+  ];
   // A pod reaches its own host with its pod address, and other hosts with its node's.
   const podPorts = flags.nodeRoutes && own !== undefined ? podFacingPorts : [];
   return [

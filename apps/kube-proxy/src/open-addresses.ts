@@ -1,6 +1,6 @@
 // The addresses of this host on which node ports and hostPorts open.
 import type { Node } from "@triarch/apimachinery";
-import { familyOf, hostCidr, type IpFamily } from "@triarch/service-rules";
+import { familyOf, hostCidr, type IpFamily } from "@triarch/packet-rules";
 import { internalIps } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 

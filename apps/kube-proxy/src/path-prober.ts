@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { nextVerdict, type PathVerdict, type ProbeResult } from "@triarch/cni";
 import type { Timer } from "@triarch/base";
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import { SyncLoop } from "./sync-loop.ts";
 
 const probeTimeoutMs = 1_000;

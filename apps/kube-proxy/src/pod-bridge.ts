@@ -1,7 +1,6 @@
-import { announceAddress, AnnounceError } from "@triarch/announcer";
+import { announceAddress, AnnounceError, hostNames, tryCommand } from "@triarch/machine";
 import { listLinks, planBridge, type Link } from "@triarch/cni";
-import type { Component } from "@triarch/component/internal";
-import { hostNames, tryCommand } from "@triarch/machine/internal";
+import type { Component } from "@triarch/client";
 
 /** A command fails if its pod has just ended, so failures are left to the next sync and to the probes of the pods. */
 export async function repairBridge(

@@ -13,15 +13,15 @@ import {
   type Peer,
   type Route,
 } from "@triarch/cni";
-import type { Component } from "@triarch/component/internal";
-import { hostNames } from "@triarch/machine/internal";
-import { containsAddress, familyOf } from "@triarch/service-rules";
+import type { Component } from "@triarch/client";
+import { hostNames } from "@triarch/machine";
+import { containsAddress, familyOf } from "@triarch/packet-rules";
 import { holdAddresses, releaseAddress } from "./addresses.ts";
 import {
   apiPorts,
   apiService,
   internalIps,
-  masterIps,
+  apiServerIps,
   onNodeChange,
   podCidrsOf,
   podRangesOf,
@@ -142,7 +142,7 @@ async function probeTargets(
 ): Promise<ProbeTarget[]> {
   let routes: readonly Route[] | undefined;
   // A server that is not a node needs no route to another server.
-  const masters = flags.host ? [] : masterIps(slices.lister);
+  const servers = flags.host ? [] : apiServerIps(slices.lister);
   const targets = new Map<string, ProbeTarget>();
   for (const { ips, podCidrs } of peers) {
     const ip = ips.find(isIpv4) ?? "127.0.0.1";
@@ -150,7 +150,7 @@ async function probeTargets(
     const probeAddress = probeAddressOf(podCidrs);
     const port = probeAddress === undefined ? apiPorts(slices.lister)[0] : flags.healthzPort;
     if (!isNeighbour || targets.has(ip) || port === undefined) continue;
-    if (probeAddress === undefined && !masters.includes(ip)) continue;
+    if (probeAddress === undefined && !servers.includes(ip)) continue;
     // The prober's verdict replaces the kernel's route, so that is read only for a new peer.
     if (!prober.knows(ip)) routes ??= await ownRoutes("IPv4");
     const device = routes?.find(({ dst }) => dst === podCidrs.find(isIpv4))?.dev;
@@ -195,8 +195,8 @@ function plainPeersOf(flags: ProxyFlags, informers: ClusterInformers, tunnel: Tu
 
 /** Nodes first. */
 function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[] {
-  // Masters need a tunnel for replies even if they are not nodes.
-  const masters = masterIps(slices.lister);
+  // Servers need a tunnel for replies even if they are not nodes.
+  const servers = apiServerIps(slices.lister);
   const workers = nodes.lister
     .list()
     .filter((node) => node.metadata?.name !== flags.nodeName)
@@ -204,7 +204,7 @@ function peersOf(flags: ProxyFlags, { nodes, slices }: ClusterInformers): Peer[]
       ips: internalIps(node),
       podCidrs: podRangesOf(node, flags.clusterCidr),
     }));
-  return [...workers, ...[...masters, ...flags.tunnelPeer].map((ip) => ({ ips: [ip], podCidrs: [] }))];
+  return [...workers, ...[...servers, ...flags.tunnelPeer].map((ip) => ({ ips: [ip], podCidrs: [] }))];
 }
 
 function isIpv4(addressOrCidr: string): boolean {

@@ -1,7 +1,7 @@
 // Reports why an object has no rules, with a Warning event and a log line.
 import type { ObjectReference } from "@triarch/apimachinery";
-import type { EventRecorder } from "@triarch/client/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { EventRecorder } from "@triarch/client";
+import type { Logger } from "@triarch/telemetry";
 
 export interface Problem {
   readonly object: ObjectReference;

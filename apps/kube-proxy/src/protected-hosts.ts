@@ -1,16 +1,15 @@
 // The addresses and ports of the cluster's own hosts, which no Service may capture.
 import { networkInterfaces } from "node:os";
-import type { ServiceCIDR } from "@triarch/apimachinery";
-import type { Lister } from "@triarch/informer/internal";
-import type { ProtectedHosts } from "@triarch/service-rules";
-import { apiPorts as apiPortsOf, masterIps, nodeIps, type ClusterView } from "./cluster-state.ts";
+import { componentPorts, type ServiceCIDR } from "@triarch/apimachinery";
+import type { Lister } from "@triarch/client";
+import type { ProtectedHosts } from "@triarch/packet-rules";
+import { apiPorts as apiPortsOf, apiServerIps, nodeIps, type ClusterView } from "./cluster-state.ts";
 import type { ProxyFlags } from "./flags.ts";
 import { balancerIpsOf, lbPoolOf } from "./local-services.ts";
 import { openCidrsOf } from "./open-addresses.ts";
 
 /** Beyond this, the address that has not been published for the longest time is forgotten. */
 const formerServersMax = 64;
-const kubeletPortDefault = 10_250;
 
 type HostInformers = { readonly [Kind in "nodes" | "slices"]: { readonly lister: ClusterView[Kind] } } & {
   readonly ranges?: { readonly lister: Lister<ServiceCIDR> };
@@ -35,7 +34,7 @@ export function protectedHostsReader(
   // A server that is down leaves the API's EndpointSlice, and needs its peer port in order to return.
   const seen = new Set<string>();
   return () => {
-    const published = masterIps(slices.lister);
+    const published = apiServerIps(slices.lister);
     for (const ip of published) {
       seen.delete(ip);
       seen.add(ip);
@@ -56,7 +55,7 @@ export function protectedHostsReader(
       serverIps: [...serverIps].sort(),
       nodes: nodes.lister.list().flatMap((node) => {
         const ips = nodeIps(node);
-        const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPortDefault;
+        const kubeletPort = node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? componentPorts.kubelet;
         const serverPorts = ips.some((ip) => serverIps.has(ip)) ? [...apiPorts, ...flags.reservedPorts] : [];
         const tcpPorts = [kubeletPort, flags.healthzPort, ...metricsPorts(flags), ...supervisorPorts, ...serverPorts];
         return ips.map((ip) => ({ ip, tcpPorts }));

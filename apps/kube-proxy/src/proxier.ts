@@ -1,19 +1,19 @@
 // The iptables rules of one IP family. Only Services that changed are planned, and only chains that changed are written.
 import { hash } from "node:crypto";
-import type { BalancedKubeClient } from "@triarch/client/internal";
-import type { Component } from "@triarch/component/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { type BalancedKubeClient, type Component, objectKey } from "@triarch/client";
 import type { Fallback, IpFamily, RuleSet, Section, TableName } from "@triarch/iptables";
 import {
   familyOf,
   HostGuard,
   planBaseRules,
+  NamespaceShares,
   planServiceRules,
+  type ServiceState,
   serviceReference,
   type ProtectedHosts,
   type RulesConfig,
-} from "@triarch/service-rules";
-import { ApiFailover, type MasterAddress } from "./api-failover.ts";
+} from "@triarch/packet-rules";
+import { ApiFailover, type ServerAddress } from "./api-failover.ts";
 import {
   apiService,
   internalIps,
@@ -30,7 +30,7 @@ import { hostPortJumps, isHostPortChain } from "./host-ports/host-port-rules.ts"
 import { udpFrontendsOf, type HostPortSections } from "./host-ports/host-port-sections.ts";
 import type { HostPortSource } from "./host-ports/host-port-source.ts";
 import { asServedHere } from "./local-services.ts";
-import { disconnectMasters } from "./lost-masters.ts";
+import { disconnectServers } from "./lost-servers.ts";
 import type { ProxyMetrics } from "./metrics.ts";
 import { readNodeFacts } from "./node-facts.ts";
 import { allJumps, nodeRules, ownsForwarding, ownSourceRules, publishedRules } from "./node-rules.ts";
@@ -54,7 +54,7 @@ const commentedServicesMax = 500;
 export interface ProxierOptions {
   readonly family: IpFamily;
   readonly flags: ProxyFlags;
-  readonly client: Pick<BalancedKubeClient, "masters" | "onMasterEvent">;
+  readonly client: Pick<BalancedKubeClient, "servers" | "onServerEvent">;
   readonly informers: ClusterInformers;
   readonly ownership: Ownership;
   readonly component: Component;
@@ -81,6 +81,7 @@ export class Proxier {
   #early: HostPortRuleSet | undefined;
   readonly #isOfFamily = (address: string): boolean => familyOf(address) === this.family;
   readonly #apiFailover: ApiFailover;
+  readonly #shares = new NamespaceShares();
   readonly #changed = new Set<string>();
   readonly #udpFrontends = new UdpFrontends();
   readonly #readHosts: () => ProtectedHosts;
@@ -128,7 +129,7 @@ export class Proxier {
     options.podReachability.onChange(reachabilityChanged);
     this.#apiFailover = new ApiFailover(options.client, options.tunnel?.serverAddress);
     options.tunnel?.onFacts(() => changed(apiService));
-    options.client.onMasterEvent((event) => {
+    options.client.onServerEvent((event) => {
       this.#apiFailover.observe(event);
       changed(apiService);
     });
@@ -203,8 +204,8 @@ export class Proxier {
   async #sync(periodic: boolean): Promise<void> {
     const { family, flags, ownership, metrics, component } = this.#options;
     const observe = metrics.syncDuration.startTimer();
-    // Taken before the rules are planned, so that those no longer lead to these masters.
-    const lostMasters = this.#apiFailover.takeLost();
+    // Taken before the rules are planned, so that those no longer lead to these servers.
+    const lostServers = this.#apiFailover.takeLost();
     try {
       if (this.#sysctls === undefined) {
         const { wanted, record } = await planSysctls(family, ownership, flags, component.logger);
@@ -213,6 +214,7 @@ export class Proxier {
       }
       const config = this.#planNode();
       const guard = this.#planHosts(periodic);
+      for (const key of this.#shares.update(this.#changed, (changed) => this.#stored(changed))) this.#changed.add(key);
       for (const key of this.#changed) this.#planService(key, config, guard);
       this.#changed.clear();
       const latencies = this.#latency.planned();
@@ -239,7 +241,7 @@ export class Proxier {
     }
     for (const table of ["nat", "filter"] as const)
       metrics.rules.set({ table, ip_family: family }, this.#rules.ruleCount(table));
-    await this.#disconnect(lostMasters);
+    await this.#disconnect(lostServers);
     await this.#clearFlows();
   }
 
@@ -297,16 +299,26 @@ export class Proxier {
     return this.#guard;
   }
 
+  #stored(key: string): ServiceState {
+    const { informers, family } = this.#options;
+    const service = informers.services.lister.get(key);
+    const endpointSlices = informers.slices.lister
+      .byIndex("service", key)
+      .filter(({ addressType }) => addressType === family);
+    return { services: service === undefined ? [] : [service], endpointSlices };
+  }
+
   #planService(key: string, config: RulesConfig, guard: HostGuard): void {
     const { informers, flags, problems, family, podReachability } = this.#options;
-    const service = informers.services.lister.get(key);
-    const slices = informers.slices.lister.byIndex("service", key);
+    const excess = this.#shares.problems(key, this.#stored(key));
+    const service = excess === undefined ? informers.services.lister.get(key) : undefined;
+    const slices = excess === undefined ? informers.slices.lister.byIndex("service", key) : [];
     const state = {
       services: service === undefined ? [] : [asServedHere(service, flags, this.#hosts ?? this.#readHosts())],
       endpointSlices: key === apiService ? this.#apiFailover.usable(slices) : podReachability.usable(service, slices),
     };
     const plan = planServiceRules(state, config, (bytes) => hash("sha256", bytes, "buffer"), guard);
-    problems.report(`${family} ${key}`, plan.problems);
+    problems.report(`${family} ${key}`, excess ?? plan.problems);
     const onRejected = (cause: string): void => {
       const message = `The Service has no rules, because iptables rejected them: ${cause}`;
       problems.report(`${family} ${key}`, [
@@ -317,11 +329,11 @@ export class Proxier {
     this.#udpFrontends.set(key, plan.udpFrontends);
   }
 
-  async #disconnect(masters: readonly MasterAddress[]): Promise<void> {
+  async #disconnect(servers: readonly ServerAddress[]): Promise<void> {
     const { informers, component } = this.#options;
     const serviceIp = informers.services.lister.get(apiService)?.spec?.clusterIPs?.find(this.#isOfFamily);
     if (serviceIp === undefined) return;
-    await disconnectMasters(component, masters, serviceIp, (name, rules) => this.applySection(name, rules));
+    await disconnectServers(component, servers, serviceIp, (name, rules) => this.applySection(name, rules));
   }
 
   async #clearFlows(): Promise<void> {

@@ -1,8 +1,7 @@
 // Wires the parts of kube-proxy. When it stops, rules and routes stay in the kernel and traffic keeps flowing.
-import { createEventRecorder } from "@triarch/client/internal";
-import type { Component } from "@triarch/component/internal";
-import { itemsKeptBy, type KeptBy } from "@triarch/machine/internal";
-import { familyOf } from "@triarch/service-rules";
+import { type Component, createEventRecorder } from "@triarch/client";
+import { itemsKeptBy, type KeptBy } from "@triarch/machine";
+import { familyOf } from "@triarch/packet-rules";
 import { Announcer } from "./announcer.ts";
 import { clusterDnsLoop } from "./cluster-dns.ts";
 import { clusterInformers, internalIps } from "./cluster-state.ts";

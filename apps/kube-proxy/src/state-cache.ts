@@ -3,9 +3,7 @@
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
-import type { KubeObject } from "@triarch/client/internal";
-import type { Component } from "@triarch/component/internal";
-import { Indexer, objectKey } from "@triarch/informer/internal";
+import { type Component, Indexer, type KubeObject, objectKey } from "@triarch/client";
 import {
   onNodeChange,
   serviceIndexes,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf, nextBackoffMs } from "@triarch/base";
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 
 const retryFirstMs = 200;
 const retryMaxMs = 10_000;

@@ -3,10 +3,10 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { linkWithAddress, listLinks } from "@triarch/cni";
 import type { IpFamily, Section } from "@triarch/iptables";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { familyOf } from "@triarch/service-rules";
-import type { Logger } from "@triarch/telemetry/internal";
+import { familyOf } from "@triarch/packet-rules";
+import type { Logger } from "@triarch/telemetry";
 import type { ProxyFlags } from "./flags.ts";
 import type { Ownership } from "./ownership.ts";
 

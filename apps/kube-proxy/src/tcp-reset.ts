@@ -2,9 +2,9 @@
 //
 // A reset needs the connection's sequence number, which only the client knows. So this host sends the client a SYN in the
 // server's name. The client responds with an ACK, and this kernel responds to that with the right reset (RFC 9293 §3.5.1).
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import type { Connection } from "./conntrack.ts";
 import type { ProxyContext } from "./context.ts";
 

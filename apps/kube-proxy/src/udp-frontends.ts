@@ -1,5 +1,5 @@
 // Tracks which UDP frontends have changed, so that their flows can be cleared once the new rules are in force.
-import type { UdpFrontend } from "@triarch/service-rules";
+import type { UdpFrontend } from "@triarch/packet-rules";
 
 export class UdpFrontends {
   /** By owner, such as a Service: its current frontends, and the former ones whose flows have not been cleared yet. */

@@ -2,8 +2,8 @@
 // Usage: node inside-node.ts apply ADDRESS... | ask URL COUNT | clean
 import { createHash } from "node:crypto";
 import { request } from "node:http";
-import { applyRules, removeRules, saveTable } from "@triarch/iptables";
-import { planRules } from "@triarch/service-rules";
+import { removeRules, RuleSet, saveTable } from "@triarch/iptables";
+import { planRules } from "@triarch/packet-rules";
 import { jumps, ownsChain } from "../src/jumps.ts";
 
 const [order, ...words] = process.argv.slice(2);
@@ -51,7 +51,9 @@ async function carryOut(): Promise<unknown> {
       },
       (bytes) => createHash("sha256").update(bytes).digest(),
     );
-    await applyRules({ tables: plan, jumps, owns: ownsChain });
+    const rules = new RuleSet({ jumps, owns: ownsChain, family: "IPv4" });
+    rules.set("all", plan);
+    await rules.commit();
     return null;
   }
   if (order === "ask") {

@@ -9,7 +9,7 @@ import {
   type Node,
   type Service,
 } from "@triarch/apimachinery";
-import { Indexer } from "@triarch/informer/internal";
+import { Indexer } from "@triarch/client";
 import { serviceIndexes } from "../src/cluster-state.ts";
 import type { ProxyFlags } from "../src/flags.ts";
 import { asServedHere, balancerIpsOf, lbPoolOf } from "../src/local-services.ts";

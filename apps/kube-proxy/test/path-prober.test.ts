@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { systemClock } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { PathProber, probeHeader } from "../src/path-prober.ts";
 
 async function routeTo(peer: { readonly takesPart: boolean; readonly source: string }): Promise<string | undefined> {
@@ -28,7 +28,7 @@ async function routeTo(peer: { readonly takesPart: boolean; readonly source: str
   return prober.routeTo(target);
 }
 
-t.test("the route follows the probe, except to a peer of 0.2.0, which has no tunnel", async (t) => {
+t.test("the route follows the probe, except to a peer that has no tunnel", async (t) => {
   t.equal(await routeTo({ takesPart: true, source: "127.0.0.1" }), "direct");
   t.equal(await routeTo({ takesPart: true, source: "192.0.2.0" }), "tunnel");
   t.equal(await routeTo({ takesPart: false, source: "192.0.2.0" }), "direct");

@@ -1,6 +1,6 @@
 import t from "tap";
 import type { EndpointSlice, Node, Service, ServiceCIDR } from "@triarch/apimachinery";
-import { Indexer } from "@triarch/informer/internal";
+import { Indexer } from "@triarch/client";
 import { candidacies } from "../src/announcer-election.ts";
 import { nodeProblems, serviceIndexes, sliceIndexes } from "../src/cluster-state.ts";
 import { proxyCommand, type ProxyFlags } from "../src/flags.ts";

@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import t from "tap";
-import { hasCommand, runCommand, tryCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const able =

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
+import { createLogger } from "@triarch/telemetry";
 import { SyncLoop } from "../src/sync-loop.ts";
 
 t.test("a loop without work sleeps until it is woken, and still stops", async (t) => {

@@ -10,11 +10,10 @@ import {
   volumeFolder,
 } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { createEventRecorder, resourceRefs } from "@triarch/client/internal";
+import { createEventRecorder, type Informer, resourceRefs, type SharedInformer } from "@triarch/client";
 import { AddressReservations, HostPortFile } from "@triarch/cni";
 import { holderAnnotation } from "@triarch/failover";
-import type { Informer, SharedInformer } from "@triarch/informer/internal";
-import { PodCgroups } from "@triarch/machine/internal";
+import { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { PodAdmission } from "./admission/pod-admission.ts";
 import { apiConfigSource } from "./containers/config-source.ts";

@@ -2,9 +2,9 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { defaultEvictionThresholds, type Taint } from "@triarch/apimachinery";
-import { componentCommand, durationFlag, portFlag, portsFlag, type ComponentFlags } from "@triarch/component/internal";
-import { cniPluginDirs, localImage } from "@triarch/machine/internal";
+import { componentPorts, defaultEvictionThresholds, type Taint } from "@triarch/apimachinery";
+import { componentCommand, durationFlag, portFlag, portsFlag, type ComponentFlags } from "@triarch/client";
+import { cniPluginDirs, localImage } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ConfigFlags } from "./config/load.ts";
 import { labelsFlag, taintsFlag } from "./node/registration-flags.ts";
@@ -24,6 +24,7 @@ import {
   type Reserved,
 } from "./resources/resource-flags.ts";
 import { validateRuntimeFlags, type RuntimeFlags } from "./runtime-choice.ts";
+import { addSettingFlags } from "./setting-flags.ts";
 
 export interface Options extends ComponentFlags, ConfigFlags, HousekeepingFlags, RuntimeFlags {
   readonly defaultLocalStoragePath?: string;
@@ -35,7 +36,6 @@ export interface Options extends ComponentFlags, ConfigFlags, HousekeepingFlags,
   readonly stopPods?: boolean;
   readonly proxyStateDir?: string;
   readonly shutdownGracePeriod?: number;
-  readonly deletedVolumeRetention?: number;
   readonly nodeLabels?: Record<string, string>;
   readonly registerWithTaints?: Taint[];
   readonly cloudProvider?: "external";
@@ -69,7 +69,7 @@ export interface Options extends ComponentFlags, ConfigFlags, HousekeepingFlags,
 
 export function kubeletCommand(platform: Platform): Command {
   const command = componentCommand(
-    { name: "kubelet", description: "runs the pods of one node", healthPort: 10_248 },
+    { name: "kubelet", description: "runs the pods of one node", healthPort: componentPorts.kubeletHealth },
     { platform },
   )
     .requiredOption("--node-name <name>", "name of the Node object")
@@ -88,7 +88,7 @@ export function kubeletCommand(platform: Platform): Command {
       "for new local-path volumes (default: in --data-dir)",
       absolutePathFlag,
     )
-    .option("--port <port>", "port of the kubelet API", "10250")
+    .option("--port <port>", "port of the kubelet API", String(componentPorts.kubelet))
     .option("--runtime <name>", "docker, cri or hollow", "docker")
     .option("--container-runtime-endpoint <socket>", "of the CRI runtime (default: containerd's, or CRI-O's)")
     .option("--container-log-dir <folder>", "gets the containers' logs (default: container-logs in --data-dir)")
@@ -100,11 +100,6 @@ export function kubeletCommand(platform: Platform): Command {
     .option(
       "--shutdown-grace-period <duration>",
       "time to stop pods when the machine shuts down (default: 0)",
-      durationOrZeroFlag,
-    )
-    .option(
-      "--deleted-volume-retention <duration>",
-      "how long the data of a deleted local-path volume is kept (default: 24h)",
       durationOrZeroFlag,
     )
     .option(
@@ -130,12 +125,6 @@ export function kubeletCommand(platform: Platform): Command {
     .option("--resolv-conf <file>", "resolver file of pods that use the node's DNS (default: /etc/resolv.conf)")
     .option("--node-labels <list>", "labels of a new Node: KEY=VALUE,...", labelsFlag)
     .option("--register-with-taints <list>", "taints of a new Node: KEY[=VALUE]:EFFECT,...", taintsFlag)
-    .addOption(
-      new Option("--cloud-provider <name>", "a cloud controller manager initializes the Node").choices(["external"]),
-    )
-    .option("--provider-id <id>", "the machine's id in its cloud")
-    .option("--image-credential-provider-config <path>", "a CredentialProviderConfig, or a folder of them")
-    .option("--image-credential-provider-bin-dir <folder>", "where its plugins are")
     .option("--private-registry <file>", "the cluster setting's file, as the supervisor stores it")
     .option("--images-dir <folder>", "its archives of images are imported", absolutePathFlag)
     .option(
@@ -173,7 +162,7 @@ export function kubeletCommand(platform: Platform): Command {
     )
     .option("--housekeeping-interval <duration>", "time between usage samples (default: 10s)", durationFlag)
     .option("--runtime-request-timeout <duration>", "timeout of each call to the runtime (default: 2m)", durationFlag);
-  return addHousekeepingFlags(command);
+  return addSettingFlags(addHousekeepingFlags(command));
 }
 
 function imageCountFlag(value: string): number {

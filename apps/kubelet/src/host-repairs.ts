@@ -1,6 +1,12 @@
 // Restores what this kubelet has written on its host, after another program has removed or changed it.
 import { messageOf } from "@triarch/base";
-import { itemsKeptBy, restoreShutdownDelay, type KeptBy } from "@triarch/machine/internal";
+import {
+  enclosingService,
+  itemsKeptBy,
+  keepLiveRestore,
+  restoreShutdownDelay,
+  type KeptBy,
+} from "@triarch/machine";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import { SerialTask } from "./model/serial-task.ts";
 import { orderShutdown } from "./pods/fence-shutdown.ts";
@@ -11,7 +17,7 @@ import { readPodMounts } from "./volumes/pod-mounts.ts";
 
 type Item = KeptBy<"kubelet">;
 
-interface RepairOptions extends Pick<KubeletOptions, "shutdownGraceMs"> {
+interface RepairOptions extends Pick<KubeletOptions, "dataDir" | "shutdownGraceMs"> {
   readonly hasShutdownDropIn: () => boolean;
   readonly nodeApis?: readonly Pick<SocketApi, "listen">[] | undefined;
 }
@@ -40,7 +46,7 @@ export function startHostRepairs(options: RepairOptions, context: PodContext, ma
 }
 
 function repairsOf(
-  { shutdownGraceMs = 0, hasShutdownDropIn, nodeApis = [] }: RepairOptions,
+  { dataDir, shutdownGraceMs = 0, hasShutdownDropIn, nodeApis = [] }: RepairOptions,
   context: PodContext,
   manager: PodManager,
 ): Record<Item, () => Promise<unknown> | void> {
@@ -48,6 +54,7 @@ function repairsOf(
   const ownsMachine = shutdownGraceMs > 0;
   return {
     hostPortList: () => context.hostPorts?.repair(manager.allPods(), context.isSynced()),
+    liveRestore: liveRestoreRepair(context, dataDir),
     cniList: () => runtime.repairNetworkList?.(),
     containerLogs: () => runtime.repairLogs?.(),
     podCgroups: () => Promise.all(manager.runningWorkers().map((worker) => worker.repairCgroup())),
@@ -69,6 +76,19 @@ function repairsOf(
       if (ownsMachine && context.fence !== undefined && (await runtime.features()).cgroupDriver === "systemd")
         await orderShutdown(platform, logger, true);
     },
+  };
+}
+
+/** Only on an installed host: a cluster that runs in a terminal leaves the engine of its machine alone. */
+function liveRestoreRepair({ platform, runtime, logger }: PodContext, dataDir: string): () => Promise<void> {
+  let reported: string | undefined;
+  return async () => {
+    if (runtime.scheme !== "docker" || !/^triarch-(server|agent)\./.test((await enclosingService(platform)) ?? ""))
+      return;
+    const reason = await keepLiveRestore(platform, dataDir);
+    if (reason !== undefined && reason !== reported)
+      logger.warn({ reason }, "a restart of Docker stops this node's pods, because live-restore is off");
+    reported = reason;
   };
 }
 

@@ -1,8 +1,9 @@
+import type { Settings } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
-import type { KeyPairPaths } from "@triarch/pki/internal";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { KeyPairPaths } from "@triarch/pki";
+import type { Logger, Registry } from "@triarch/telemetry";
 import type { ImageSettings } from "./images/node-images.ts";
 import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import type { NetworkCheck } from "./node/node-agent.ts";
@@ -49,8 +50,8 @@ export interface KubeletOptions extends Registration, ImageSettings {
   readonly housekeeping?: HousekeepingFlags | undefined;
   readonly pressureTransitionMs?: number | undefined;
   readonly housekeepingMs?: number | undefined;
-  /** How long the directory of a deleted local-path volume is kept. Default: 24 hours. */
-  readonly deletedVolumeRetentionMs?: number | undefined;
+  /** Those whose rows name the kubelet. Read them through `typedSettings`. */
+  readonly settings?: Settings | undefined;
   /** The folder of new local-path volumes. Absent: they are in the data directory. */
   readonly localStoragePath?: string | undefined;
   /** This node's part of any folder of volumes. Absent: it cannot use such folders. */

@@ -2,11 +2,10 @@
 import { once } from "node:events";
 import { deepEqual, type Node, type PersistentVolume, type Pod, type Service } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { createInformer, type Informer } from "@triarch/informer/internal";
-import { watchShutdown } from "@triarch/machine/internal";
+import { createInformer, type Informer, resourceRefs } from "@triarch/client";
+import { watchShutdown } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import { createRegistry } from "@triarch/telemetry/internal";
+import { createRegistry } from "@triarch/telemetry";
 import { assemble } from "./assemble.ts";
 import { startHostRepairs } from "./host-repairs.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";

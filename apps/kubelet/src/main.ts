@@ -1,8 +1,9 @@
 // kubelet: one process per node, inside the node's network namespace unless its containers are simulated.
-import { runComponent, type Component } from "@triarch/component/internal";
+import { runComponent, type Component } from "@triarch/client";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { manageThreadMemory } from "@triarch/telemetry/internal";
+import { manageThreadMemory } from "@triarch/telemetry";
 import { completeFlags, kubeletCommand, type Options } from "./flags.ts";
+import { settingsOfFlags } from "./setting-flags.ts";
 import type { ProviderConfig } from "./images/providers/provider-config.ts";
 import { runKubelet } from "./kubelet.ts";
 import { markRootDir } from "./node/root-dir-marker.ts";
@@ -75,7 +76,7 @@ async function run(options: Options, { platform, logger, rng, registry, signal, 
       devicePluginDir: options.devicePluginDir,
       shutdownGraceMs: options.shutdownGracePeriod,
       criticalShutdownGraceMs: options.shutdownGracePeriodCriticalPods,
-      deletedVolumeRetentionMs: options.deletedVolumeRetention,
+      settings: settingsOfFlags(options),
       localStoragePath: options.defaultLocalStoragePath,
       volumeSubfolder: `triarch-${options.clusterId}-${options.nodeName}`,
       labels: options.nodeLabels,

@@ -1,7 +1,7 @@
 // Creates the runtime that the flags name. Only that runtime's code is loaded.
 import { join } from "node:path";
 import { defaultLogLimits, type NodeRuntime } from "@triarch/cri";
-import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine/internal";
+import { dockerClient, ensureLocalImage, localImage, systemCriEndpoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { HollowRuntimeOptions } from "@triarch/runtime-hollow";
 import type { NetworkCheck } from "./node/node-agent.ts";

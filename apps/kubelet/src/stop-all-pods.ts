@@ -1,6 +1,6 @@
 // `kubelet --stop-pods`, which the supervisor of a host that was removed runs in place of its kubelet (ADR 23).
 import type { NodeRuntime } from "@triarch/cri";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 /** The pods' own grace periods are in the API, which no longer serves this host. This is Kubernetes' default. */
 const graceSeconds = 30;

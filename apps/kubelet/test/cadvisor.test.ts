@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { KernelStats } from "@triarch/machine/internal";
+import { KernelStats } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { CadvisorCollector, collectionCacheMs } from "../src/resources/cadvisor-collector.ts";
 
 const identity = { uid: "1234-abcd", namespace: "shop", name: "web" };

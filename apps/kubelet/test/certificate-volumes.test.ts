@@ -10,8 +10,8 @@ import {
   type VolumeProjection,
 } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
-import { ApiError, type KubeClient, type ListOptions, type ResourceRef } from "@triarch/client/internal";
-import { FakeClock } from "@triarch/time";
+import { ApiError, type KubeClient, type ListOptions, type ResourceRef } from "@triarch/client";
+import { FakeClock } from "@triarch/test-support";
 import { staticPod } from "../src/static/manifest.ts";
 import { needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
 

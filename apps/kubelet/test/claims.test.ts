@@ -6,7 +6,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { Container, Pod, ResourceV1ResourceClaim } from "@triarch/apimachinery";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock, waitFor } from "@triarch/time";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { admissionFailure } from "../src/admission/node-fit.ts";
 import { ClaimManager, type ClaimManagerOptions } from "../src/devices/claims/claim-manager.ts";
 import { cdiKind, claimSpec, reservedStatus, startClaimDriver } from "./support/claim-driver.ts";

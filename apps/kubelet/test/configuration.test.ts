@@ -31,7 +31,7 @@ failSwapOn: false
 memoryReservationPolicy: None
 port: 10250
 `;
-  const { flags } = await readFile(t, Buffer.from(text.replaceAll("\n", "\r\n"), "utf16le"));
+  const { flags } = await readFile(t, Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"));
   t.hasStrict(flags, {
     containerLogMaxSize: 50 * 2 ** 20,
     imageGcHighThreshold: 70,

@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { EvictionManager } from "../src/resources/eviction-manager.ts";
 import { parseThresholds, signals, type Levels } from "../src/resources/eviction-plan.ts";
 import type { Sample } from "../src/resources/usage-monitor.ts";
@@ -57,7 +57,7 @@ t.test("a disk that has no room for a folder keeps a deleted volume, if it was p
 
 t.test("directories expire after 24 hours, or as configured", async (t) => {
   const { deletedVolumes, kept } = await threeDeleted(t);
-  const keptAt = async (nowMs: number, deletedVolumeRetentionMs?: number) => {
+  const keptAt = async (nowMs: number, retentionMs?: number) => {
     const stop = new AbortController();
     const volumes = { onChange: () => undefined, lister: { list: () => [] } };
     const nodes = {
@@ -71,7 +71,7 @@ t.test("directories expire after 24 hours, or as configured", async (t) => {
       logger,
       clock: { nowMs: () => nowMs },
       deletedVolumes,
-      deletedVolumeRetentionMs,
+      settings: { "deleted-volume-retention": retentionMs === undefined ? undefined : `${retentionMs}ms` },
       localVolumes: { follow: () => undefined },
       client: { patch: async () => undefined },
     };

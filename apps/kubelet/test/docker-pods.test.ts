@@ -10,7 +10,7 @@ import {
   ensureLocalImage,
   hasCommand,
   runCommand,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const session = fileURLToPath(new URL("./support/docker-session.ts", import.meta.url));

@@ -2,8 +2,8 @@
 import { request } from "node:https";
 import t from "tap";
 import type { Lease, Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { waitFor } from "@triarch/time";
+import { resourceRefs } from "@triarch/client";
+import { waitFor } from "@triarch/test-support";
 import { claimSpec, reservedStatus } from "./support/claim-driver.ts";
 import { podsOn } from "./support/pods.ts";
 import { isReady, podGone, podWhere, startTestNode } from "./support/test-node.ts";

@@ -1,6 +1,6 @@
 import t from "tap";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { checkRuntimeContract } from "./support/runtime-contract.ts";
 
 t.test("the hollow runtime", (t) =>

@@ -2,7 +2,7 @@
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { EvictionManager } from "../src/resources/eviction-manager.ts";
 import { parseThresholds, signals, type Levels } from "../src/resources/eviction-plan.ts";
 import type { HousekeepingFlags } from "../src/resources/housekeeping-flags.ts";

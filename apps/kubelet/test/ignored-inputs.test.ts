@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { forwardingLogger, type LogEntry } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { forwardingLogger, type LogEntry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { ignoredBandwidth } from "../src/pods/ignored-annotations.ts";
 import { StaticPods, type StaticPodsOptions } from "../src/static/static-pods.ts";
 import { resolvConf } from "../src/volumes/network-files.ts";

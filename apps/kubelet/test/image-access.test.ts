@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import type { NodeRuntime, PullOptions } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
 import { ImageAccess } from "../src/images/image-access.ts";

@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { FakeClock, waitFor } from "@triarch/time";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { IsolatedFiles, type IsolatedFilesOptions, type PathUse } from "../src/volumes/isolation/isolated-files.ts";
 
 const skip = process.platform === "linux" ? false : "needs Linux";

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writ
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { localPath, volumeAnnotations, volumeDirectory, type PersistentVolume } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { LocalVolumes } from "../src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../src/volumes/node-directories.ts";
@@ -21,11 +21,10 @@ function volumeIn(state: string | undefined, metadata = {}, annotations = {}): P
 }
 
 /** @param reads what the API returns in turn. The last one stays. */
-function nodeWith(t: Test, reads: PersistentVolume[], { isHollow = false, existing = [] as PersistentVolume[] } = {}) {
+function nodeWith(t: Test, reads: PersistentVolume[], { isHollow = false } = {}) {
   const directories = new NodeDirectories(systemPlatform, t.testdir());
   const client = { get: async () => (reads.length > 1 ? reads.shift() : reads[0]) } as unknown as KubeClient;
   const volumes = new LocalVolumes(systemPlatform, { client, nodeName: "n", directories, isHollow });
-  volumes.follow(existing, () => undefined);
   return { volumes, path: join(directories.localPath, "pvc-c") };
 }
 
@@ -54,16 +53,11 @@ t.test("a request neither replaces a directory, nor counts on another node", asy
 t.test("a volume of an earlier release gets a directory only if it cannot have held data", async (t) => {
   const old = volumeIn(undefined);
   const outcome = (volume: PersistentVolume, options = {}) => nodeWith(t, [volume], options).volumes.inspect(volume);
-  t.equal(await outcome(old, { existing: [old] }), "missing", "it existed at the start");
-  t.equal(await outcome(volumeIn(undefined, { creationTimestamp: "2020-01-01T00:00:00Z" })), "missing", "restored");
-  t.equal(await outcome(volumeIn(undefined, { name: "pvc-earlier" })), "missing", "of an earlier claim");
-  t.equal(await outcome(volumeIn(undefined, {}, { [localPath.restoreAnnotation]: "true" })), "missing");
+  const restored = volumeIn(undefined, {}, { [localPath.restoreAnnotation]: "true" });
+  t.equal(await outcome(old), "missing");
   t.equal(await outcome(volumeIn("of-a-later-release")), "missing");
-  t.equal(await outcome(old, { existing: [old], isHollow: true }), "found");
-  const { volumes, path } = nodeWith(t, [old]);
-  t.equal(await volumes.inspect(old), "found", "it was provisioned while this kubelet ran");
-  rmSync(path, { recursive: true });
-  t.equal(await volumes.inspect(old), "missing", "but only once");
+  t.equal(await outcome(old, { isHollow: true }), "found");
+  t.equal(await outcome(restored, { isHollow: true }), "missing");
 });
 
 for (const kind of ["local", "hostPath"]) {

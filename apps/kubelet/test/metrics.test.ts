@@ -3,8 +3,8 @@ import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import { Registry } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { Registry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { KubeletMetrics } from "../src/metrics/kubelet-metrics.ts";
 
 const identity = { uid: "u1", namespace: "default", name: "web" };

@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
-import { mountTmpfs, runCommand } from "@triarch/machine/internal";
+import { mountTmpfs, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { containerMounts } from "../src/volumes/container-mounts.ts";
 import { needsRoot, podWith, volumeNode } from "./support/volume-node.ts";

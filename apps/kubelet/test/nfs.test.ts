@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { claimed, needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
 
 async function started(t: Test) {

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import t from "tap";
 import { systemClock } from "@triarch/base";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import { Registry, silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { Registry, silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { startKubeletServer } from "../src/server/kubelet-server.ts";
 import { IsolatedFiles } from "../src/volumes/isolation/isolated-files.ts";
 

@@ -3,8 +3,8 @@ import { readdir, readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import t from "tap";
 import type { Lease, Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { waitFor } from "@triarch/time";
+import { resourceRefs } from "@triarch/client";
+import { waitFor } from "@triarch/test-support";
 import { startTestNode } from "./support/test-node.ts";
 
 const rootDir = t.testdir();

@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers";
 import t from "tap";
 import type { NodeRuntime } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { ImageFolder } from "../src/images/image-folder.ts";
 import { ImageList } from "../src/images/image-list.ts";
 import { NodeImages } from "../src/images/node-images.ts";

@@ -1,9 +1,9 @@
 import t from "tap";
 import type { Lease, Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { keepNodeLease } from "../src/node/node-lease.ts";
 
 const logger = createLogger({ component: "test", levels: "error" }, { platform: systemPlatform });

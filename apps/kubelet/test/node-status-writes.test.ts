@@ -2,8 +2,8 @@
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { createLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { NodeAgent, type NodeAgentOptions } from "../src/node/node-agent.ts";
 import { machineFacts, nodeLabels } from "../src/node/node-status.ts";
 

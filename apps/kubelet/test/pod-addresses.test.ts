@@ -2,8 +2,8 @@
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import type { SandboxConfig } from "@triarch/cri";
-import type { Informer } from "@triarch/informer/internal";
-import { FakeClock } from "@triarch/time";
+import type { Informer } from "@triarch/client";
+import { FakeClock } from "@triarch/test-support";
 import { PodAddresses } from "../src/pods/pod-addresses.ts";
 
 type Listener = Parameters<Informer<Pod>["onChange"]>[0];

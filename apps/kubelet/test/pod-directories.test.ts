@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { localPath, type Pod } from "@triarch/apimachinery";
-import { mountsBelow, mountTmpfs, runCommand, unmountBelow } from "@triarch/machine/internal";
+import { mountsBelow, mountTmpfs, runCommand, unmountBelow } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { claimed, needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
 

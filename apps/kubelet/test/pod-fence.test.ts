@@ -3,9 +3,9 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { clearedCondition, type Pod } from "@triarch/apimachinery";
 import { challengeCondition, disruptionReason, formatPermit, parseLocalPods, parsePodChoices } from "@triarch/failover";
-import { bootIdOf, liveFolderOf, LiveFiles } from "@triarch/machine/internal";
+import { bootIdOf, liveFolderOf, LiveFiles } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
+import { createLogger } from "@triarch/telemetry";
 import { FenceChallenges } from "../src/pods/fence-challenges.ts";
 import { fenceAnnotationProblem, fenceStopConditions } from "../src/pods/fence-stop.ts";
 import { PodFence, type PodFenceOptions } from "../src/pods/pod-fence.ts";
@@ -114,7 +114,7 @@ t.test("a single writer first starts when it is cleared, whether or not it can m
     "a restart needs no controller",
   );
   permit({ isGated: false });
-  t.equal(obstacle({}), undefined, "a controller of 0.4.0 clears no pod");
+  t.equal(obstacle({}), undefined, "no controller clears pods");
 });
 
 t.test("a challenge gets its response only after the runtime has given its own", async (t) => {

@@ -1,8 +1,8 @@
 import t, { type Test } from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import type { HolderReport } from "@triarch/failover";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { PodHolder, type PodHolderOptions } from "../src/pods/pod-holder.ts";
 import type { PodView } from "../src/pods/pod-runner.ts";
 

@@ -2,8 +2,8 @@
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
 import type { NodeRuntime } from "@triarch/cri";
-import type { PodCgroups } from "@triarch/machine/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { PodCgroups } from "@triarch/machine";
+import type { Logger } from "@triarch/telemetry";
 import { containerResources, effectiveRequests } from "../src/containers/container-resources.ts";
 import { requireAboveUsage } from "../src/containers/resize.ts";
 import { PodCgroup } from "../src/pods/pod-cgroup.ts";

@@ -2,7 +2,7 @@
 import t from "tap";
 import type { Pod, PodSpec, PodStatus } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerRunState } from "@triarch/cri";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { withHistory } from "../src/pods/pod-history.ts";
 import { podStatus, type StatusInput } from "../src/pods/pod-status.ts";
 import { backoffMaxMs, RestartBackoff } from "../src/model/restart-backoff.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { decodeProtobuf, fieldSchema, inEnvelope, type ValueSchema } from "@triarch/api";
 import type { JsonObject, JsonValue, Pod } from "@triarch/apimachinery";
-import { GrpcClient, grpcCodes } from "@triarch/local-grpc";
+import { grpcCodes, socketClient } from "@triarch/grpc";
 import { systemPlatform } from "@triarch/platform";
 import { localStatus } from "../src/pods/local-status.ts";
 import { podEvents, type PodSource } from "../src/server/pod-events.ts";
@@ -40,7 +40,7 @@ async function serve(t: Test, source: PodSource, isSynced = (): boolean => true)
   const path = join(folder, "pods-api/pods-api.sock");
   const api = new PodsApi(systemPlatform, path, source, isSynced);
   await api.listen();
-  const client = new GrpcClient(path);
+  const client = socketClient(path);
   t.teardown(async () => {
     client.close();
     await api.close();

@@ -7,7 +7,7 @@ import t, { type Test } from "tap";
 import type { Container, Probe } from "@triarch/apimachinery";
 import { CommandTimeoutError } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { runHook, runProbe, type CheckResult } from "../src/probes/probe-check.ts";
 import { ProbeManager } from "../src/probes/probe-manager.ts";
 
@@ -144,9 +144,9 @@ t.test("a gRPC probe fails on a compressed, oversized or incomplete response", a
   });
   const port = await listen(t, server);
   for (const [bytes, failure] of [
-    [[1, 0, 0, 0, 2, 8, 1], "is compressed"],
+    [[1, 0, 0, 0, 2, 8, 1], "compressed gRPC messages are not supported"],
     [[0, 0, 0x40, 0, 1, 8, 1], "4194305 bytes is too large"],
-    [[0, 0, 0, 0, 3, 8, 1], "UNKNOWN"],
+    [[0, 0, 0, 0, 3, 8, 1], "ended inside a gRPC message"],
   ] as const) {
     body = Buffer.from(bytes);
     t.match(await runProbe(systemPlatform, { grpc: { port }, timeoutSeconds: 60 }, target(), signal), {

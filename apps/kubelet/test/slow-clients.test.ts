@@ -3,10 +3,10 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import t from "tap";
 import { systemClock } from "@triarch/base";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
-import { createRegistry, silentLogger } from "@triarch/telemetry/internal";
+import { createRegistry, silentLogger } from "@triarch/telemetry";
 import { startKubeletServer } from "../src/server/kubelet-server.ts";
 import { directRunner } from "../src/volumes/isolation/isolated-files.ts";
 

@@ -1,9 +1,9 @@
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
-import { FakeClock, waitFor } from "@triarch/time";
+import type { Logger } from "@triarch/telemetry";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { StatusReporter } from "../src/pods/status-reporter.ts";
 
 const running = { phase: "Running", podIP: "10.0.0.2" } as const;

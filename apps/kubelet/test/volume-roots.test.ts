@@ -9,9 +9,9 @@ import {
   volumeFolder,
   type PersistentVolume,
 } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { LocalVolumes } from "../src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../src/volumes/node-directories.ts";
 

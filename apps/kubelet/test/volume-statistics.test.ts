@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { localPath } from "@triarch/apimachinery";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { claimed, needsRoot, podWith, volumeNode } from "./support/volume-node.ts";
 
 t.test("a local-path claim reports its own files, and its file system's size", needsRoot, async (t) => {

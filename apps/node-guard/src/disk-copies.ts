@@ -9,10 +9,10 @@ import {
   type GuardMemory,
   type Permit,
 } from "@triarch/failover";
-import { copyOf, WriteBehind } from "@triarch/machine/internal";
-import { writePrivateFile } from "@triarch/pki/internal";
+import { copyOf, WriteBehind } from "@triarch/machine";
+import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 /** A disk that takes longer is not awaited. */
 const patienceMs = 1_000;

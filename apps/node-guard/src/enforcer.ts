@@ -3,9 +3,9 @@
 // /dev and tmpfs, so that no disk can hold them up.
 import { messageOf, type Timer } from "@triarch/base";
 import { GuardProtocol, guardTiming, type Duty, type MachineFacts, type Permit } from "@triarch/failover";
-import { bootIdOf, signalPodProcesses } from "@triarch/machine/internal";
+import { bootIdOf, signalPodProcesses } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { GuardFiles } from "./guard-files.ts";
 import { Watchdog } from "./watchdog.ts";
 

@@ -12,9 +12,9 @@ import {
   type PodChoice,
   type PodChoices,
 } from "@triarch/failover";
-import { LiveFiles } from "@triarch/machine/internal";
+import { LiveFiles } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { DiskCopies } from "./disk-copies.ts";
 
 export class GuardFiles {

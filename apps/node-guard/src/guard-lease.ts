@@ -1,6 +1,6 @@
 // The guard's Lease. Every write is conditional, so of several that are in flight only one is stored.
 import { guardLeaseName, guardNamespace, microTimeText, type Lease, type Node } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { guardRecordOf, withGuardRecord, type GuardRecord } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 

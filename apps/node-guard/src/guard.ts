@@ -10,9 +10,9 @@ import {
   type Roster,
   type Witness,
 } from "@triarch/failover";
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { Enforcer } from "./enforcer.ts";
 import type { GuardLease } from "./guard-lease.ts";
 import { Pause } from "./pause.ts";
@@ -78,7 +78,7 @@ export class Guard implements Disposable {
     const farewells = enforcer.use((protocol) => protocol.stop());
     this.#pauses.renewals.end();
     this.#pauses.calls.end();
-    // Guards of 0.4.0 learn of the stop from the roster. In a longer outage they have had the time to call.
+    // Once the run has left the roster, no new commitment counts on it. In a longer outage none can be made.
     const isLongOutage = enforcer.nowMs - this.#renewedAtMs > guardTiming.outageMs + rosterWaitMsMax;
     await Promise.all([
       this.#sendLast(farewells),

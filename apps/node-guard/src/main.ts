@@ -2,22 +2,22 @@
 // it outlives a kubelet or a supervisor that hangs or dies.
 import { once } from "node:events";
 import type { Command } from "commander";
-import { guardNamespace, guardPort, rosterName, type ConfigMap } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { componentPorts, guardNamespace, rosterName, type ConfigMap } from "@triarch/apimachinery";
 import {
+  type Component,
   componentCommand,
+  type ComponentFlags,
+  createInformer,
   durationFlag,
   portFlag,
+  resourceRefs,
   runComponent,
-  type Component,
-  type ComponentFlags,
-} from "@triarch/component/internal";
+} from "@triarch/client";
 import { guardTimeouts, leaseMsOf, rosterOf } from "@triarch/failover";
-import { createInformer } from "@triarch/informer/internal";
-import { lockProgramPages } from "@triarch/machine/internal";
-import { revokedFileBeside } from "@triarch/pki/internal";
+import { lockProgramPages } from "@triarch/machine";
+import { revokedFileBeside } from "@triarch/pki";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { manageHeap } from "@triarch/telemetry/internal";
+import { manageHeap } from "@triarch/telemetry";
 import { CachedFiles } from "./cached-files.ts";
 import { Enforcer } from "./enforcer.ts";
 import { GuardLease } from "./guard-lease.ts";
@@ -49,7 +49,7 @@ function guardCommand(platform: Platform): Command {
     .requiredOption("--client-cert <file>", "the kubelet's client certificate")
     .requiredOption("--client-key <file>", "its key")
     .requiredOption("--ca <file>", "CA of the other nodes' certificates")
-    .option("--port <port>", "port for the other guards; 0 picks one", portFlag, guardPort)
+    .option("--port <port>", "port for the other guards; 0 picks one", portFlag, componentPorts.guard)
     .option("--watchdog-device <file>", "resets the machine if this process cannot stop the pods; may be softdog");
 }
 
@@ -85,7 +85,7 @@ async function run(flags: Flags, component: Component, { system, credentials, lo
     knockTimeoutMs: timeouts.knockMs,
     listener: () => listener.state,
   });
-  await using listener = new Listener(platform, flags.port || guardPort, () =>
+  await using listener = new Listener(platform, flags.port || componentPorts.guard, () =>
     serveWitness(platform, { ...witnessOptions, host, logger }, (caller, request) => guard.serve(caller, request)),
   );
   await listener.open();

@@ -1,5 +1,5 @@
 // Linux's watchdog device: opening it arms it, each write restarts its timeout, and "V" before closing disarms it.
-import { watchdogAttributes, type WatchdogAttributes } from "@triarch/machine/internal";
+import { watchdogAttributes, type WatchdogAttributes } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 export class Watchdog {

@@ -1,5 +1,4 @@
-// A request between guards as HTTP. 0.4.0 has GET /run, which names the current run, and DELETE /run/ID, which ends it
-// first. The rest is in a header that it ignores, so each request means to it what is nearest and safe.
+// A request between guards as HTTP: DELETE /run/ID for a release, and GET /run for the others. A header has the rest.
 import type { IncomingMessage } from "node:http";
 import type { GuardRequest } from "@triarch/failover";
 
@@ -19,7 +18,7 @@ export function encodeRequest(request: GuardRequest): {
 }
 
 export function decodeRequest({ method, url = "", headers }: IncomingMessage): GuardRequest | undefined {
-  const text = String(headers[header] ?? "hello");
+  const text = String(headers[header] ?? "");
   if (!headerPattern.test(text)) return undefined;
   const [kind, ...words] = text.split(" ");
   const [, run] = /^\/run\/(\w+)$/.exec(url) ?? [];

@@ -4,10 +4,10 @@ import type { IncomingMessage } from "node:http";
 import { isIPv6, type AddressInfo } from "node:net";
 import type { PeerCertificate, TLSSocket } from "node:tls";
 import type { Call, GuardRequest, GuardResponse } from "@triarch/failover";
-import { limitConnections } from "@triarch/listener/internal";
-import { clientCertificateOf, followTlsFiles, trustEveryCa } from "@triarch/pki/internal";
+import { limitConnections } from "@triarch/net";
+import { clientCertificateOf, followTlsFiles, trustEveryCa } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { decodeRequest, encodeRequest } from "./wire.ts";
 
 export interface WitnessFiles {

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { formatPermit, formatPodChoices, parsePermit } from "@triarch/failover";
-import { liveFolderOf, LiveFiles } from "@triarch/machine/internal";
+import { liveFolderOf, LiveFiles } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
+import { createLogger } from "@triarch/telemetry";
 import { Enforcer } from "../src/enforcer.ts";
 
 const witness = { node: "n2", address: "127.0.0.1", port: 1, run: "a", since: 1 };

@@ -3,9 +3,9 @@ import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import { createCa, issueCertificate, revokedFileBeside, serialNumberOf, type KeyPair } from "@triarch/pki/internal";
+import { createCa, issueCertificate, revokedFileBeside, serialNumberOf, type KeyPair } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
+import { createLogger } from "@triarch/telemetry";
 import { decodeRequest } from "../src/wire.ts";
 import { callWitness, serveWitness } from "../src/witness-port.ts";
 
@@ -63,10 +63,10 @@ t.test("only a node with a valid certificate is released, and only that node's g
   t.notOk(isServed, "a revoked node");
 });
 
-t.test("the requests of 0.4.0 keep their meaning, and a list has a bound", async (t) => {
+t.test("a request needs its header, and a list has a bound", async (t) => {
   const decode = (method: string, url: string, headers = {}) =>
     decodeRequest({ method, url, headers } as IncomingMessage);
-  t.same(decode("GET", "/run"), { kind: "hello" });
-  t.same(decode("DELETE", "/run/a"), { kind: "release", run: "a", ids: [] });
+  t.same(decode("DELETE", "/run/a", { "triarch-request": "release b" }), { kind: "release", run: "a", ids: ["b"] });
+  t.equal(decode("DELETE", "/run/a"), undefined);
   t.equal(decode("GET", "/run", { "triarch-request": "stopped a b c" }), undefined);
 });

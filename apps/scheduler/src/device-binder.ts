@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type AllocationResult, type Pod, timeText } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import { ApiError, type KubeClient, resourceRefs } from "@triarch/client/internal";
+import { ApiError, type KubeClient, objectKey, resourceRefs, type SharedInformer, splitKey } from "@triarch/client";
 import {
   bindingProgress,
   type Claim,
@@ -15,7 +15,6 @@ import {
   isReservedForPod,
   podConsumer,
 } from "@triarch/device-allocation";
-import { objectKey, type SharedInformer, splitKey } from "@triarch/informer/internal";
 import type { DeviceBinding } from "@triarch/scheduling";
 import { hadNoEffect, identityOf, isSuperseded } from "./pod-writer.ts";
 
@@ -226,7 +225,7 @@ export class DeviceBinder {
       ownerReferences: [{ apiVersion: "v1", kind: "Pod", name, uid, controller: true }],
       finalizers: [claimFinalizer],
     };
-    return { metadata, spec };
+    return { metadata, spec: spec ?? {} };
   }
 
   /** Tells the kubelet which container gets which devices. */

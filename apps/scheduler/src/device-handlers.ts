@@ -1,7 +1,7 @@
 // Applies the events of devices, classes and claims to the inventory, and requeues the pods that they could help.
 import { isDeepStrictEqual } from "node:util";
 import type { Claim, DeviceInventory } from "@triarch/device-allocation";
-import { type InformerEvent, objectKey } from "@triarch/informer/internal";
+import { type InformerEvent, objectKey } from "@triarch/client";
 import { resourceClaimsOf } from "@triarch/scheduling";
 import type { SchedulingQueue } from "./scheduling-queue.ts";
 import type { Sources } from "./sources.ts";

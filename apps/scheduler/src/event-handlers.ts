@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Namespace, Node, Pod } from "@triarch/apimachinery";
 import type { DeviceInventory } from "@triarch/device-allocation";
-import { type InformerEvent, objectKey } from "@triarch/informer/internal";
+import { type InformerEvent, objectKey } from "@triarch/client";
 import { type ClusterCache, type Profile, resourceClaimsOf, shapeKey } from "@triarch/scheduling";
 import type { SchedulingQueue } from "./scheduling-queue.ts";
 import type { Sources } from "./sources.ts";

@@ -3,7 +3,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Timers } from "@triarch/base";
 import type { ClusterCache, NodeState, NoFit, PlacedPod, Placement, Profile } from "@triarch/scheduling";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { DeviceBinder } from "./device-binder.ts";
 import { placePod } from "./event-handlers.ts";
 import type { SchedulerMetrics } from "./metrics.ts";

@@ -1,19 +1,20 @@
-// kube-scheduler: one process runs per master, and the holder of the Lease schedules.
+// kube-scheduler: one process runs per server, and the holder of the Lease schedules.
 import type { Command } from "commander";
-import type { KubeClient } from "@triarch/client/internal";
+import { componentPorts } from "@triarch/apimachinery";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
-  componentCommand,
   type Component,
+  componentCommand,
   type ComponentFlags,
+  type KubeClient,
   type LeaderElectionFlags,
   runComponent,
   runElected,
   validateLeaderElectionFlags,
-} from "@triarch/component/internal";
+} from "@triarch/client";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { manageThreadMemory } from "@triarch/telemetry/internal";
+import { manageThreadMemory } from "@triarch/telemetry";
 import { defaultProfile } from "@triarch/scheduling";
 import type { SchedulerConfig } from "./config/load.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -27,11 +28,14 @@ interface Flags extends ComponentFlags, LeaderElectionFlags {
 
 function schedulerCommand(platform: Platform): Command {
   const command = addLeaderElectionFlags(
-    componentCommand({ name: "kube-scheduler", description: "assigns pods to nodes", healthPort: 10259 }, { platform })
+    componentCommand(
+      { name: "kube-scheduler", description: "assigns pods to nodes", healthPort: componentPorts.scheduler },
+      { platform },
+    )
       .option("--kubeconfig <file>", "kubeconfig with the API server's address and credentials")
       .option("--config <file>", "KubeSchedulerConfiguration file; flags take precedence over it"),
   );
-  addSecureMetricsFlags(command, 10_259);
+  addSecureMetricsFlags(command, componentPorts.scheduler);
   return command;
 }
 

@@ -1,4 +1,4 @@
-import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry";
 import type { SchedulingQueue } from "./scheduling-queue.ts";
 
 export type SchedulerMetrics = ReturnType<typeof createMetrics>;

@@ -1,7 +1,7 @@
 // Events about pods. They are posted one at a time, so a burst of bindings goes first and its events follow.
 import type { ObjectReference, Pod } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import { createEventRecorder, type EventRecorder, type KubeClient } from "@triarch/client/internal";
+import { createEventRecorder, type EventRecorder, type KubeClient } from "@triarch/client";
 import { identityOf } from "./pod-writer.ts";
 
 /** Past this number new events are dropped. */

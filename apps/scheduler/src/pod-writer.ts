@@ -1,7 +1,7 @@
 // The scheduler's requests about pods. Each names the pod's uid, so none affects a newer pod of the same name.
 import { type Pod, timeText } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { ApiError, type KubeClient, type ObjectKey, resourceRefs, TransportError } from "@triarch/client/internal";
+import { ApiError, type KubeClient, type ObjectKey, resourceRefs, TransportError } from "@triarch/client";
 import { preemptionReason } from "@triarch/scheduling";
 
 export type BindResult =

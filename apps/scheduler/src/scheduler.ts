@@ -1,11 +1,11 @@
 // The scheduling loop. Decisions are made one at a time, each seeing all earlier ones; their writes run concurrently.
 import type { Pod } from "@triarch/apimachinery";
 import { assertDefined, type Clock, type Rng, type Timers } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { DeviceInventory, podStepsMax } from "@triarch/device-allocation";
 import type { Platform } from "@triarch/platform";
 import { ClusterCache, defaultProfile, Planner, type Profile } from "@triarch/scheduling";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { Logger, Registry } from "@triarch/telemetry";
 import { DeviceBinder } from "./device-binder.ts";
 import { addDeviceHandlers, requeueClaimUsers } from "./device-handlers.ts";
 import { addEventHandlers } from "./event-handlers.ts";

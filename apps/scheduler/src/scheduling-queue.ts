@@ -1,8 +1,7 @@
 // The pending pods. Active pods are tried by priority, then in order of arrival. After an error a pod backs off. A pod
 // that fits no node waits for an event that could help it, and then for the rest of its backoff.
-import { backoffDelayMs, type Clock } from "@triarch/base";
+import { backoffDelayMs, Heap, type Clock } from "@triarch/base";
 import type { ClusterEvent } from "@triarch/scheduling";
-import { Heap } from "./heap.ts";
 
 /** An unschedulable pod is retried after this time even without an event. */
 const unschedulableMaxMs = 300_000;
@@ -169,6 +168,6 @@ export class SchedulingQueue {
     entry.phase = phase;
     entry.sequence = ++this.#sequence;
     entry.dueMs = phase === "unschedulable" ? this.#clock.monotonicMs() + unschedulableMaxMs : entry.backoffEndMs;
-    if (phase !== "inFlight") (phase === "active" ? this.#active : this.#delayed).add(entry);
+    if (phase !== "inFlight") (phase === "active" ? this.#active : this.#delayed).push(entry);
   }
 }

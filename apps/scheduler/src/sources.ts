@@ -23,19 +23,22 @@ import {
   type VolumeAttachment,
 } from "@triarch/apimachinery";
 import type { Timers } from "@triarch/base";
-import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client/internal";
-import { type Claim, podClaimKeys } from "@triarch/device-allocation";
 import {
   type CacheSource,
   createInformer,
   type InformerOptions,
+  type KubeClient,
+  type KubeObject,
   namespaceIndex,
   objectKey,
+  type ResourceRef,
+  resourceRefs,
   StandbyCache,
-} from "@triarch/informer/internal";
+} from "@triarch/client";
+import { type Claim, podClaimKeys } from "@triarch/device-allocation";
 import type { Platform } from "@triarch/platform";
 import { claimKeys, hasCertificateSource, type Listers } from "@triarch/scheduling";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 export type Sources = ReturnType<typeof createSources>;
 

@@ -7,8 +7,7 @@ import {
   volumeAnnotation,
   volumeAnnotations,
 } from "@triarch/apimachinery";
-import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { type KubeClient, type KubeObject, objectKey, type ResourceRef, resourceRefs, splitKey } from "@triarch/client";
 import { type ClaimBinding, isClaimBound, isReachable, type Listers, type NodeState } from "@triarch/scheduling";
 import { listersOf, type Sources } from "./sources.ts";
 

@@ -1,6 +1,6 @@
 import t from "tap";
 import { assertDefined, seededRng } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { SchedulingQueue } from "../src/scheduling-queue.ts";
 
 function queueWithPod() {

@@ -10,11 +10,12 @@ import {
   readClusterSpec,
   requireFreePorts,
   writeClusterSpec,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
 import { OperationError, renderTable } from "@triarch/reporting";
-import { setUpPlan, tearDownPlan } from "@triarch/local-cluster";
-import { isRunning, processStartTime, SupervisedProcess } from "@triarch/supervisor/internal";
+import { setUpPlan, tearDownPlan } from "@triarch/host";
+import { isRunning, processStartTime, SupervisedProcess } from "@triarch/supervisor";
+import { forwardingLogger } from "@triarch/telemetry";
 import { parseShape } from "../src/cli/options.ts";
 
 function folder(t: Test): string {
@@ -92,7 +93,9 @@ t.test("a process that dies is started again, a held one is not, a stopped one i
     { name: "sleeper", group: "node", command: ["sleep", "60"] },
     paths,
     {
-      say: (line) => said.push(line),
+      logger: forwardingLogger(({ level, message }) => {
+        if (level !== "trace" && level !== "debug") said.push(message);
+      }),
       changed: () => changed.resolve(),
     },
     { platform },

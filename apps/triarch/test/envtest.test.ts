@@ -5,7 +5,7 @@ import { mkdir, readdir, readFile, readlink, writeFile } from "node:fs/promises"
 import { delimiter, join } from "node:path";
 import t from "tap";
 import { retry } from "@triarch/base";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { envtestCommand } from "../src/commands/envtest.ts";
 import { logFileIn, writeAssets } from "../src/testing/envtest/assets.ts";

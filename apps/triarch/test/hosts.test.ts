@@ -1,10 +1,10 @@
 import { appendFileSync, closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { memberProblems } from "@triarch/admin/internal";
-import { generateBootstrapToken } from "@triarch/auth/internal";
-import { formatJoinToken, parseJoinToken } from "@triarch/enrollment";
-import { checkModules, hostOptions, parseServerUrl, readConfigFile, requirePassed } from "@triarch/host/internal";
+import { memberProblems } from "@triarch/admin";
+import { generateBootstrapToken } from "@triarch/auth";
+import { formatJoinToken, parseJoinToken } from "@triarch/cluster-api";
+import { checkModules, hostOptions, parseServerUrl, readConfigFile, requirePassed } from "@triarch/host";
 import {
   asFirstServer,
   clusterPaths,
@@ -14,10 +14,10 @@ import {
   newClusterSpec,
   writeClusterSpec,
   writeHostSpec,
-} from "@triarch/host-files/internal";
-import { hasCommand, tryCommand } from "@triarch/machine/internal";
+} from "@triarch/host-files";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { rotateLog } from "@triarch/supervisor/internal";
+import { rotateLog } from "@triarch/supervisor";
 import { apiCommand } from "../src/commands/api.ts";
 import { serviceInstallCommand, serviceUninstallCommand } from "../src/commands/service.ts";
 

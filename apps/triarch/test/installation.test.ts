@@ -2,8 +2,8 @@
 import { chmodSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { clusterPaths, defaultHostDataDir } from "@triarch/host-files/internal";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { clusterPaths, defaultHostDataDir } from "@triarch/host-files";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { requireStartable } from "../bin/own-node.js";
 import { buildProgram } from "../src/cli/program.ts";

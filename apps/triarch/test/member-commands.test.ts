@@ -1,6 +1,6 @@
 import t from "tap";
-import { findMember, type ClusterView, type MemberView } from "@triarch/access/internal";
-import { masterInSlot, masterPorts, newClusterSpec, slotOf } from "@triarch/host-files/internal";
+import { findMember, type ClusterView, type MemberView } from "@triarch/cluster-api";
+import { serverInSlot, serverPorts, newClusterSpec, slotOf } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const member = (id: bigint, name: string): MemberView => {
@@ -23,10 +23,10 @@ t.test("a member is found by name or id; an ambiguous name is an error", (t) => 
   t.end();
 });
 
-t.test("a master's slot gives it unique ports, and can be derived from them", (t) => {
+t.test("a server's slot gives it unique ports, and can be derived from them", (t) => {
   const spec = newClusterSpec({ masters: 7, workers: 3, runtime: "hollow", basePort: 7000 }, { platform });
   t.strictSame(
-    spec.masters.map((master) => slotOf(spec, master)),
+    spec.masters.map((server) => slotOf(spec, server)),
     [0, 1, 2, 3, 4, 5, 6],
   );
   const others = [
@@ -34,9 +34,9 @@ t.test("a master's slot gives it unique ports, and can be derived from them", (t
     spec.balancerHealthPort,
     ...spec.workers.flatMap((agent) => [agent.kubeletPort, agent.kubeletHealthPort]),
   ];
-  const all = [...spec.masters.flatMap(masterPorts), ...others];
+  const all = [...spec.masters.flatMap(serverPorts), ...others];
   t.equal(new Set(all).size, all.length);
-  t.match(masterInSlot({ basePort: 7000, runtime: "docker", name: "x", slot: 4 }), {
+  t.match(serverInSlot({ basePort: 7000, runtime: "docker", name: "x", slot: 4 }), {
     advertiseIp: "10.254.0.15",
     peerPort: 7024,
   });

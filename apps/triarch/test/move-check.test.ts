@@ -2,10 +2,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import type { MoveCheck } from "@triarch/admin/internal";
+import type { MoveCheck } from "@triarch/admin";
 import { seededRng, utf8Text } from "@triarch/base";
-import { createKubeClient, loadKubeconfig, renderKubeconfig } from "@triarch/client/internal";
-import { hostOptions, readConfigFile } from "@triarch/host/internal";
+import { createKubeClient, loadKubeconfig, renderKubeconfig } from "@triarch/client";
+import { hostOptions, readConfigFile } from "@triarch/host";
 import { systemPlatform as platform } from "@triarch/platform";
 import { moveCheckCommand } from "../src/commands/move.ts";
 import { startTestApiServer } from "../src/testing/index.ts";

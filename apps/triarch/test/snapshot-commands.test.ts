@@ -6,7 +6,7 @@ import t from "tap";
 import { utf8 } from "@triarch/base";
 import { planSnapshot } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
-import { snapshotLine } from "@triarch/admin/internal";
+import { snapshotLine } from "@triarch/admin";
 import { durationText } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { snapshotListCommand, snapshotScheduleCommand } from "../src/commands/snapshot-schedule.ts";

@@ -1,5 +1,5 @@
 import t from "tap";
-import type { HistoryEntry } from "@triarch/recovery/internal";
+import type { HistoryEntry } from "@triarch/recovery";
 import { restoreHint } from "../src/commands/snapshot-history.ts";
 
 function entry(revision: number, change: HistoryEntry["change"], rest: Partial<HistoryEntry> = {}): HistoryEntry {

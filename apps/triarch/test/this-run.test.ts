@@ -1,7 +1,6 @@
 import t from "tap";
 import type { Deployment, Pod } from "@triarch/apimachinery";
-import { currentReadyCondition, isInRun } from "@triarch/host/internal";
-import { exampleStateOf } from "@triarch/local-cluster";
+import { currentReadyCondition, exampleStateOf, isInRun } from "@triarch/host";
 
 const at = (time: string) => `2026-01-01T${time}Z`;
 const run = { startedAtMs: Date.parse(at("12:00:00.500")), nowMs: Date.parse(at("12:00:09")) };

@@ -7,7 +7,7 @@ import { utf8 } from "@triarch/base";
 import { InternalRaftRequest, type InternalRaftRequestInit } from "@triarch/etcd-proto";
 import { systemPlatform as platform } from "@triarch/platform";
 import { emptyConfState, encodeConfChange, type Entry } from "@triarch/raft";
-import { createWal, nodeWalDisk } from "@triarch/wal/internal";
+import { createWal, nodeWalDisk } from "@triarch/wal";
 
 const main = join(import.meta.dirname, "..", "src", "main.ts");
 const metadata = { clusterId: 0xfeedn, memberId: 0xaa01n };
@@ -30,7 +30,7 @@ const normal = (index: number, request: InternalRaftRequestInit): Entry => {
   return { term: 2, index, type: "normal", data: InternalRaftRequest.encode({ ...request, header: { id: 7n } }) };
 };
 
-/** A master's data directory with a log in it. */
+/** A server's data directory with a log in it. */
 async function dataDirectory(t: Test): Promise<string> {
   const dir = mkdtempSync(join(tmpdir(), "triarch-wal-cli-"));
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));

@@ -1,5 +1,5 @@
 /** Thrown for a bug in the program. It is never caught in order to continue, and is not used for bad input. */
-export class AssertionError extends Error {
+class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 

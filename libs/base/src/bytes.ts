@@ -60,9 +60,3 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   }
   return new Uint8Array(1);
 }
-
-export function hex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
-}

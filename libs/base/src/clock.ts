@@ -6,29 +6,6 @@ export interface Clock {
   monotonicMs(): number;
 }
 
-/** A clock that moves only when `advance` is called. It is a released export; tests use `FakeClock` of `@triarch/time`. */
-export class ManualClock implements Clock {
-  #nowMs: number;
-  #monotonicMs = 0;
-
-  constructor(startMs = Date.UTC(2026, 0, 1)) {
-    this.#nowMs = startMs;
-  }
-
-  nowMs(): number {
-    return this.#nowMs;
-  }
-
-  monotonicMs(): number {
-    return this.#monotonicMs;
-  }
-
-  advance(byMs: number): void {
-    this.#nowMs += byMs;
-    this.#monotonicMs += byMs;
-  }
-}
-
 export const systemClock: Clock = {
   nowMs: () => Date.now(),
   monotonicMs: () => performance.now(),

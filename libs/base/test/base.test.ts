@@ -1,14 +1,5 @@
 import t from "tap";
-import {
-  BoundedQueue,
-  compareBytes,
-  flatText,
-  ManualClock,
-  parseScenario,
-  prefixEnd,
-  seededRng,
-  utf8,
-} from "@triarch/base";
+import { BoundedQueue, compareBytes, flatText, parseScenario, prefixEnd, seededRng, utf8 } from "@triarch/base";
 
 t.test("a full queue rejects a push and keeps its items", async (t) => {
   const queue = new BoundedQueue<number>(2);
@@ -44,8 +35,3 @@ t.test("flattening preserves a string", async (t) => {
     t.equal(flatText(text), text);
 });
 
-t.test("a manual clock moves both of its readings", async (t) => {
-  const clock = new ManualClock(1_000);
-  clock.advance(5);
-  t.same([clock.nowMs(), clock.monotonicMs()], [1_005, 5]);
-});

@@ -22,10 +22,11 @@ t.test("a setting may use days, but no sign and no bare number", async (t) => {
 });
 
 t.test("saved files decode to the same string", async (t) => {
-  for (const saved of ["a: é\r\nb\r", "\ufeffa: é\nb\n"]) {
-    for (const bytes of [Buffer.from(saved), Buffer.from(saved, "utf16le"), Buffer.from(saved, "utf16le").swap16()]) {
-      t.equal(decodeText(bytes), "a: é\nb\n");
-    }
-  }
+  const saved = "a: é\r\nb\r";
+  const utf16 = (text: string) => [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()];
+  for (const bytes of [Buffer.from(saved), Buffer.from(`\ufeff${saved}`), ...utf16(`\ufeff${saved}`)])
+    t.equal(decodeText(bytes), "a: é\nb\n");
+  for (const bytes of [...utf16(saved), ...utf16("a: b"), ...utf16("\ufeff\ud800")])
+    t.throws(() => decodeText(bytes), /save it as UTF-8/);
   t.throws(() => decodeText(Buffer.from("é", "latin1")), /save it as UTF-8/);
 });

@@ -1,5 +1,5 @@
 // Certificate signing requests, approved and denied with kubectl.
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import type { Kubectl } from "./kubectl-steps.ts";
 import type { Test } from "tap";
 import { systemPlatform as platform } from "@triarch/platform";

@@ -2,8 +2,7 @@
 // A hollow kubelet would not do, because its containers never exit.
 import type { Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { ApiError, kubeClientFromFile, resourceRefs } from "@triarch/client/internal";
-import { createInformer } from "@triarch/informer/internal";
+import { ApiError, createInformer, kubeClientFromFile, resourceRefs } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const ready = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };

@@ -1,7 +1,7 @@
 // What add-ons expect of a cluster: log files on the node, the kube-dns Service, stub domains and added Service ranges.
 import type { Test } from "tap";
 import { startDnsServer } from "@triarch/dns";
-import { networks } from "@triarch/host-files/internal";
+import { networks } from "@triarch/host-files";
 import type { TestCluster } from "../../support/cluster.ts";
 import { until } from "../../support/until.ts";
 

@@ -76,7 +76,7 @@ export function comingUp(t: Test, cluster: TestCluster): void {
     };
     const ports = [
       spec.hostProxyHealthPort,
-      ...spec.masters.flatMap((master) => [master.schedulerHealthPort, master.controllerManagerHealthPort]),
+      ...spec.masters.flatMap((server) => [server.schedulerHealthPort, server.controllerManagerHealthPort]),
     ];
     for (const port of ports) {
       for (const path of ["livez", "readyz", "metrics"]) {

@@ -1,4 +1,4 @@
-// Kills the leading master with SIGKILL: once directly, observed through kubectl, and once with the drill.
+// Kills the leading server with SIGKILL: once directly, observed through kubectl, and once with the drill.
 import type { Test } from "tap";
 import type { TestCluster } from "../../support/cluster.ts";
 import { containersOf } from "../../support/containers.ts";

@@ -1,26 +1,26 @@
 // The constants behind the pages on the API server, the store, the controllers and the scheduler.
-import { labelSetsMax } from "../../../libs/kube/apiserver/src/filters/request-metrics.ts";
+import { labelSetsMax } from "../../../libs/control/apiserver/src/filters/request-metrics.ts";
 import { constantsOf } from "../source-constants.ts";
 import { secondMs, states, type Statements } from "../statements.ts";
 
-const issuers = constantsOf("libs/kube/apiserver/src/configuration/authentication-file.ts");
-const access = constantsOf("libs/kube/apiserver/src/configuration/access-control.ts");
-const reviews = constantsOf("libs/kube/apiserver/src/identity/review-webhook.ts");
-const retries = constantsOf("libs/kube/apiserver/src/identity/review-retries.ts");
-const kms = constantsOf("libs/kube/apiserver/src/kms/kms-plugins.ts");
+const issuers = constantsOf("libs/control/apiserver/src/configuration/authentication-file.ts");
+const access = constantsOf("libs/control/apiserver/src/configuration/access-control.ts");
+const reviews = constantsOf("libs/control/apiserver/src/identity/review-webhook.ts");
+const retries = constantsOf("libs/control/apiserver/src/identity/review-retries.ts");
+const kms = constantsOf("libs/control/apiserver/src/kms/kms-plugins.ts");
 const seeds = constantsOf("libs/kube/encryption/src/kms/plugin-seeds.ts");
-const requests = constantsOf("libs/kube/apiserver/src/flow-control/request-limits.ts");
+const requests = constantsOf("libs/control/apiserver/src/flow-control/request-limits.ts");
 const flows = constantsOf("libs/kube/flow-control/src/flow-controller.ts");
 const work = constantsOf("libs/kube/flow-control/src/work.ts");
 const ceiling = constantsOf("libs/kube/flow-control/src/seat-ceiling.ts");
-const clusterIps = constantsOf("libs/kube/apiserver/src/services/cluster-ips.ts");
+const clusterIps = constantsOf("libs/control/apiserver/src/services/cluster-ips.ts");
 const space = constantsOf("libs/store/etcd-server/src/server/space-guard.ts");
 const disk = constantsOf("libs/store/etcd-server/src/server/disk-health.ts");
 const indexSaver = constantsOf("libs/store/etcd-server/src/saved-index/index-saver.ts");
 const rowCheck = constantsOf("libs/store/etcd-server/src/saved-index/row-check.ts");
 const silence = constantsOf("libs/store/raft-node/src/node/leader-silence.ts");
-const fencing = constantsOf("libs/clients/leader-election/src/fencing.ts");
-const standby = constantsOf("libs/clients/informer/src/standby-cache.ts");
+const fencing = constantsOf("libs/clients/client/src/leader-election/fencing.ts");
+const standby = constantsOf("libs/clients/client/src/informer/standby-cache.ts");
 const flusher = constantsOf("libs/store/etcd-server/src/server/flusher.ts");
 const replicaSet = constantsOf("libs/control/reconcile/src/replica-set.ts");
 const daemonSet = constantsOf("libs/control/reconcile/src/daemon-set.ts");
@@ -44,8 +44,8 @@ const simpleTokens = constantsOf("libs/store/etcd-server/src/auth/simple-tokens.
 const raft = constantsOf("libs/store/raft-node/src/limits.ts");
 const bridge = constantsOf("libs/store/etcd-server/src/bridge/store-requests.ts");
 const level = constantsOf("libs/store/store-level/src/level-store.ts");
-const cohorts = constantsOf("libs/kube/apiserver/src/transport/cohorts.ts");
-const bodies = constantsOf("libs/kube/apiserver/src/transport/read-body.ts");
+const cohorts = constantsOf("libs/control/apiserver/src/transport/cohorts.ts");
+const bodies = constantsOf("libs/control/apiserver/src/transport/read-body.ts");
 const caches = constantsOf("libs/kube/api-storage/src/caches.ts");
 const watchCache = constantsOf("libs/kube/api-storage/src/watch-cache.ts");
 const reconciler = constantsOf("libs/ops/host/src/reconcile/reconciler.ts");

@@ -5,25 +5,25 @@ import { secondMs, states, type Statements } from "../statements.ts";
 const schedule = constantsOf("libs/ops/backups/src/policy/schedule.ts");
 const archive = constantsOf("libs/ops/backups/src/controller/backup-store.ts");
 const backupDirectory = constantsOf("libs/ops/backups/src/storage/backup-directory.ts");
-const manifestDirectory = constantsOf("libs/kube/apiserver/src/manifests/manifest-directory.ts");
-const manifest = constantsOf("libs/kube/apiserver/src/manifests/parse-manifest.ts");
-const drill = constantsOf("libs/ops/objects/src/drill-object.ts");
+const manifestDirectory = constantsOf("libs/control/apiserver/src/manifests/manifest-directory.ts");
+const manifest = constantsOf("libs/control/apiserver/src/manifests/parse-manifest.ts");
+const drill = constantsOf("libs/ops/cluster-api/src/objects/drill-object.ts");
 const fencing = constantsOf("libs/control/failover/src/timing.ts");
 const mobility = constantsOf("libs/control/failover/src/pod-mobility.ts");
 const nodeCondition = constantsOf("libs/control/failover/src/node-condition.ts");
 const sessions = constantsOf("libs/ops/console/src/server/sessions.ts");
 const due = constantsOf("libs/ops/backups/src/policy/due.ts");
 const changes = constantsOf("libs/ops/backups/src/format/change-buffer.ts");
-const original = constantsOf("libs/ops/enrollment/src/original-cluster.ts");
+const original = constantsOf("libs/ops/cluster-api/src/enrollment/original-cluster.ts");
 const validator = constantsOf("libs/ops/recovery/src/validation/row-validator.ts");
 const liveCluster = constantsOf("libs/ops/console/src/cluster/live-cluster.ts");
 const page = constantsOf("apps/console/src/live/connection.ts");
 const paging = constantsOf("libs/ops/console/src/topics/paging.ts");
 const backupTopics = constantsOf("libs/ops/console/src/topics/backup-topics.ts");
 const workloadTopics = constantsOf("libs/ops/console/src/topics/workload-topics.ts");
-const pool = constantsOf("libs/ops/pool-plan/src/node-pool.ts");
-const providerCalls = constantsOf("libs/ops/cluster-controllers/src/pools/provider-calls.ts");
-const execProvider = constantsOf("libs/ops/cluster-controllers/src/system/exec-provider.ts");
+const pool = constantsOf("libs/ops/plans/src/pools/node-pool.ts");
+const providerCalls = constantsOf("libs/ops/host/src/controllers/pools/provider-calls.ts");
+const execProvider = constantsOf("libs/ops/host/src/controllers/system/exec-provider.ts");
 
 export const guides: Statements = {
   "guides/backup-and-restore.md": [
@@ -40,11 +40,13 @@ export const guides: Statements = {
     states`the virtual IP, for ${original.number("probeTimeoutMs")} and without`,
     states`if it has none ${original.number("electionMsMax")} later`,
     states`up to ${archive.number("backlogBytesMax")} of changes wait`,
+    states`one listing every ${archive.number("bucketAuditMs")}`,
+    states`a listing if the last is ${archive.number("listingAgeMsMax")} old`,
     states`holds at most ${archive.number("segmentBytesMax")} of changes`,
     states`with less than ${backupDirectory.number("freeBytesMin")} free. After ${archive.number("chainBytesMax")}`,
     states`snapshot is retried after ${due.number("retryAfterFailureMs")}`,
     states`Beyond ${changes.number("quietBytesMax")} they are written`,
-    states`up to ${validator.number("workersMax")} threads`,
+    states`up to ${validator.number("agentsMax")} threads`,
   ],
   "reference/node-failover.md": [
     states`is evicted after ${mobility.number("defaultTolerationSeconds") * secondMs}`,

@@ -2,17 +2,17 @@
 import { constantsOf } from "../source-constants.ts";
 import { mebibyte, secondMs, states, type Statement } from "../statements.ts";
 
-const transport = constantsOf("libs/kube/apiserver/src/transport/limits.ts");
-const httpServer = constantsOf("libs/kube/apiserver/src/transport/http-server.ts");
-const responses = constantsOf("libs/kube/apiserver/src/transport/response-writer.ts");
-const tunnel = constantsOf("libs/kube/apiserver/src/request/tunnel.ts");
-const fairness = constantsOf("libs/kube/apiserver/src/flow-control/fairness.ts");
-const yamlThread = constantsOf("libs/kube/apiserver/src/codec/yaml-thread.ts");
-const largeDocuments = constantsOf("libs/kube/apiserver/src/codec/large-documents.ts");
-const largeThreads = constantsOf("libs/kube/apiserver/src/large-objects/large-object-threads.ts");
-const jobThread = constantsOf("libs/kube/apiserver/src/large-objects/job-thread.ts");
+const transport = constantsOf("libs/control/apiserver/src/transport/limits.ts");
+const httpServer = constantsOf("libs/control/apiserver/src/transport/http-server.ts");
+const responses = constantsOf("libs/control/apiserver/src/transport/response-writer.ts");
+const tunnel = constantsOf("libs/control/apiserver/src/request/tunnel.ts");
+const fairness = constantsOf("libs/control/apiserver/src/flow-control/fairness.ts");
+const yamlThread = constantsOf("libs/control/apiserver/src/codec/yaml-thread.ts");
+const largeDocuments = constantsOf("libs/control/apiserver/src/request/large-documents.ts");
+const largeThreads = constantsOf("libs/control/apiserver/src/large-objects/large-object-threads.ts");
+const jobThread = constantsOf("libs/control/apiserver/src/large-objects/job-thread.ts");
 const hostSpec = constantsOf("libs/ops/host-files/src/specs/host-spec.ts");
-const nodePorts = constantsOf("libs/kube/apiserver/src/services/node-ports.ts");
+const nodePorts = constantsOf("libs/control/apiserver/src/services/node-ports.ts");
 const documents = constantsOf("libs/kube/apimachinery/src/document-size.ts");
 const objectMeta = constantsOf("libs/kube/apimachinery/src/meta/object-meta.ts");
 const status = constantsOf("libs/kube/apimachinery/src/meta/status.ts");
@@ -24,6 +24,21 @@ const mergePatch = constantsOf("libs/kube/api/src/patch/strategic-merge-patch.ts
 const schemaBudget = constantsOf("libs/kube/api/src/validation/schema-budget.ts");
 const schemaValues = constantsOf("libs/kube/api/src/validation/schema-values.ts");
 const jsonPath = constantsOf("libs/kube/api/src/custom/json-path.ts");
+const celParser = constantsOf("libs/kube/cel/src/parser.ts");
+const celCompile = constantsOf("libs/kube/cel/src/compile.ts");
+const celChecker = constantsOf("libs/kube/cel/src/checker.ts");
+const celTypes = constantsOf("libs/kube/cel/src/types.ts");
+const celBudget = constantsOf("libs/kube/cel/src/compile-budget.ts");
+const celCode = constantsOf("libs/kube/cel/src/code.ts");
+const validation = constantsOf("libs/kube/api/src/validation/bounded-validation.ts");
+const customRules = constantsOf("libs/kube/api/src/validation/custom-rules.ts");
+const escalation = constantsOf("libs/kube/auth/src/escalation.ts");
+const scans = constantsOf("libs/kube/api-storage/src/scan-slices.ts");
+const planner = constantsOf("libs/control/scheduling/src/planner.ts");
+const placement = constantsOf("libs/control/scheduling/src/placement-steps.ts");
+const allocator = constantsOf("libs/control/device-allocation/src/allocator.ts");
+const targetPorts = constantsOf("libs/control/reconcile/src/target-ports.ts");
+const shares = constantsOf("libs/network/packet-rules/src/services/namespace-shares.ts");
 const watch = constantsOf("libs/kube/api-storage/src/client-watch.ts");
 const ring = constantsOf("libs/kube/api-storage/src/event-ring.ts");
 const store = constantsOf("libs/store/etcd-server/src/server/limits.ts");
@@ -31,15 +46,21 @@ const txn = constantsOf("libs/store/mvcc/src/validate.ts");
 const kv = constantsOf("libs/store/etcd-grpc/src/kv-service.ts");
 const etcdPort = constantsOf("libs/store/etcd-grpc/src/port-limits.ts");
 const raft = constantsOf("libs/store/raft-node/src/limits.ts");
-const supervisorPort = constantsOf("libs/ops/host/src/run/supervisor-port.ts");
+const supervisorPort = constantsOf("libs/ops/host/src/port/supervisor-port.ts");
 const relay = constantsOf("libs/clients/client/src/relay.ts");
 const kubelet = constantsOf("apps/kubelet/src/server/kubelet-server.ts");
 const proxy = constantsOf("apps/kube-proxy/src/listeners.ts");
 const health = constantsOf("libs/system/telemetry/src/health-server.ts");
-const metrics = constantsOf("libs/clients/component/src/metrics-server.ts");
+const metrics = constantsOf("libs/clients/client/src/component/metrics-server.ts");
 const dns = constantsOf("libs/network/dns/src/server.ts");
-const readers = constantsOf("libs/system/listener/src/stalled-readers.ts");
+const readers = constantsOf("libs/system/net/src/listener/stalled-readers.ts");
+const streamEnds = constantsOf("libs/system/net/src/listener/stream-ends.ts");
+const deadlines = constantsOf("libs/control/apiserver/src/transport/deadlines.ts");
 const local = constantsOf("libs/ops/host-files/src/specs/cluster-spec.ts");
+const userFile = constantsOf("libs/system/config-file/src/user-file.ts");
+const sharedFiles = constantsOf("libs/ops/host-files/src/settings/shared-files.ts");
+const imageNames = constantsOf("libs/system/registries/src/archive/image-names.ts");
+const dnsPlugin = constantsOf("libs/network/dns/src/custom/plugin.ts");
 const child = constantsOf("libs/ops/supervisor/src/processes/child-process.ts");
 const hangs = constantsOf("libs/ops/supervisor/src/processes/hang-detector.ts");
 
@@ -62,6 +83,22 @@ export const limits: readonly Statement[] = [
   states`because a merge key repeats | ${mergePatch.number("remergedValuesMax") * raisedWork}`,
   states`schema's defaults, against the schema | ${schemaBudget.number("schemaStepsMax") * raisedWork}`,
   states`of a printer column visits | ${jsonPath.number("visitsMax")}`,
+  states`Characters in a CEL expression | ${celParser.number("lengthMax")}`,
+  states`types of a CEL expression | ${celCompile.number("checkStepsBase")}, plus ${celCompile.number("checkStepsPerCharacter")}`,
+  states`a CEL expression's tree | ${celChecker.number("treeDepthMax")}`,
+  states`Levels of one of its types | ${celTypes.number("typeDepthMax")}`,
+  states`CEL expressions of an object | ${validation.number("celTokensMax") * raisedWork}, where ${celBudget.number("stepsPerToken")} steps`,
+  states`evaluating one CEL expression | ${customRules.number("ruleCostMax")}`,
+  states`without escalate or bind grants | ${escalation.number("checkedRightsMax")}`,
+  states`the rules that the user holds | ${escalation.number("checkStepsMax")}`,
+  states`for every ${celCode.number("stepsPerUnit")} steps of evaluation`,
+  states`more than ${schemaBudget.number("sharedSchemaStepsMax")} steps for its schema, ${validation.number("sharedCelTokensMax")} CEL tokens`,
+  states`or ${customRules.number("sharedRuleStepsMax")} steps for one validation rule`,
+  states`pause after ${scans.number("stepsPerTurn")} lookups`,
+  states`the nodes and the other pods | ${allocator.number("podStepsMax") * planner.number("placementStepsPerDeviceStep")}`,
+  states`numberings of its named ports | ${targetPorts.number("resolvedPortsMax")}`,
+  states`the Services of a namespace | ${shares.number("namespaceSizeMax")}`,
+  states`more than ${placement.number("freeEntriesMax")} requirements`,
   states`apply conflicts in one response | ${status.number("causesMax")}`,
   states`in one of those errors | ${status.number("causeLengthMax")}`,
   states`in the response's whole message | ${status.number("messageLengthMax")}`,
@@ -85,8 +122,8 @@ export const limits: readonly Statement[] = [
   states`Quota, by default | ${store.number("quotaBytesDefault")}`,
   states`which a follower may lag | ${raft.number("catchUpEntries")}`,
   states`Size of those entries | ${raft.number("catchUpBytesMax")}`,
-  states`Servers of a local cluster | ${local.number("mastersMax")}`,
-  states`Agents of a local cluster | ${local.number("workersMax")}`,
+  states`Servers of a local cluster | ${local.number("serversMax")}`,
+  states`Agents of a local cluster | ${local.number("agentsMax")}`,
   states`a component to stop gracefully | ${child.number("stopTimeoutMs")}`,
   states`component to respond on /livez | ${hangs.number("silenceFirstMs")}`,
   states`one value takes ${schemaValues.number("stepsPerValue")} steps`,
@@ -114,11 +151,19 @@ export const limits: readonly Statement[] = [
   states`metrics | ${metrics.number("connectionsMax")} | ${metrics.number("receiveTimeoutMs")}`,
   states`DNS over TCP | ${dns.number("connectionsMax")} | ${dns.number("exchangeTimeoutDefaultMs")}`,
   states`after ${transport.number("idleTimeoutMs")} on the API port, and after ${etcdPort.number("idleTimeoutMs")}`,
+  states`An HTTP/2 connection that has carried more than ${deadlines.number("surelyDeliveredBytes")}`,
+  states`received it all, for at most ${streamEnds.number("endedSilenceMs")}`,
+  states`is closed after ${streamEnds.number("endedSilenceMs")} of silence`,
+  states`An open stream is closed after ${tunnel.number("tunnelIdleMs")}`,
   states`stays unread for ${transport.number("responseStallTimeoutMs")}`,
   states`stays unread for ${etcdPort.number("responseStallTimeoutMs")}`,
   states`take ${etcdPort.number("partialBytesMax")} on the etcd port, and ${raft.number("partialBytesMax")}`,
   states`at most ${metrics.number("reviewsInFlightMax")} token or access reviews`,
   states`on a new host | ${hostSpec.number("podPidsMax")}`,
+  states`token that you name | ${userFile.number("userFileBytesMax")}`,
+  states`a file for triarch config set | ${sharedFiles.number("sharedFileBytesMax")}`,
+  states`an archive of the images folder | ${imageNames.number("listBytesMax")}`,
+  states`counted for each zone | ${dnsPlugin.number("zoneRecordsMax")}`,
   states`Node ports | ${nodePorts.number("nodePortFirst")}-${nodePorts.number("nodePortLast")}`,
   states`restarted after ${child.number("backoffFirstMs")}`,
   states`delay doubles up to ${child.number("backoffMaxMs")}`,

@@ -22,8 +22,8 @@ const diskWatch = constantsOf("apps/kubelet/src/model/disk-watch.ts");
 const hostSpec = constantsOf("libs/ops/host-files/src/specs/host-spec.ts");
 const links = constantsOf("libs/network/cni/src/links.ts");
 const paths = constantsOf("libs/network/cni/src/path-verdict.ts");
-const screening = constantsOf("libs/network/service-rules/src/screening.ts");
-const policies = constantsOf("libs/network/network-policy/src/budget.ts");
+const screening = constantsOf("libs/network/packet-rules/src/services/screening.ts");
+const policies = constantsOf("libs/network/packet-rules/src/policies/budget.ts");
 const zone = constantsOf("libs/network/dns/src/cluster-zone.ts");
 const forwarder = constantsOf("libs/network/dns/src/forwarder.ts");
 const forwarding = constantsOf("libs/network/dns/src/forwarding-config.ts");
@@ -32,10 +32,10 @@ const syncLoop = constantsOf("apps/kube-proxy/src/sync-loop.ts");
 const hostRepairs = constantsOf("apps/kubelet/src/host-repairs.ts");
 const lostConnections = constantsOf("apps/kube-proxy/src/reachability/connection-reset.ts");
 const resets = constantsOf("apps/kube-proxy/src/tcp-reset.ts");
-const reachability = constantsOf("apps/kube-proxy/src/reachability/reachability.ts");
+const ports = constantsOf("libs/kube/apimachinery/src/net/ports.ts");
 const announcer = constantsOf("apps/kube-proxy/src/announcer.ts");
 const dnsService = constantsOf("apps/controller-manager/src/controllers/dns-service.ts");
-const scraper = constantsOf("libs/kube/apiserver/src/resource-metrics/scraper.ts");
+const scraper = constantsOf("libs/control/apiserver/src/resource-metrics/scraper.ts");
 const guard = constantsOf("libs/control/failover/src/timing.ts");
 const tokens = constantsOf("apps/kubelet/src/containers/config-source.ts");
 const podAddresses = constantsOf("apps/kubelet/src/pods/pod-addresses.ts");
@@ -86,7 +86,7 @@ export const nodes: Statements = {
     states`source ranges exceed ${screening.number("frontendsMax")}`,
     states`endpoints exceed ${screening.number("endpointPortsMax")}`,
     states`After another ${lostConnections.number("patienceMs")}, up to ${resets.number("resetsMax")} open`,
-    states`Probes go to ports ${reachability.number("closedPort")}`,
+    states`Probes go to ports ${ports.number("kubeletReadOnly")}`,
     states`After ${announcer.number("probeFailuresMax")} failed probes, ${announcer.number("probePeriodMs")} apart`,
     states`TTL of ${zone.number("ttl") * secondMs}`,
     states`the first ${forwarding.number("serversTriedMax")} name servers`,

@@ -4,7 +4,7 @@ import { mebibyte, states, type Statements } from "../statements.ts";
 
 const chores = constantsOf("libs/ops/host/src/run/server-chores.ts");
 const joins = constantsOf("libs/ops/host/src/join/join-client.ts");
-const environment = constantsOf("libs/ops/host/src/machine/environment-checks.ts");
+const environment = constantsOf("libs/ops/host/src/checks/environment-checks.ts");
 const doctor = constantsOf("libs/ops/admin/src/doctor/cluster-plan.ts");
 const reachable = constantsOf("libs/ops/admin/src/doctor/reachable-plan.ts");
 const bundle = constantsOf("libs/ops/admin/src/bundle/sources.ts");
@@ -17,16 +17,15 @@ const overload = constantsOf("libs/ops/drill/src/overload/overload.ts");
 const overloadChecks = constantsOf("libs/ops/drill/src/overload/checks.ts");
 const flood = constantsOf("libs/ops/drill/src/overload/flood-worker.ts");
 const steps = constantsOf("libs/ops/drill/src/running-drill.ts");
-const drillWindow = constantsOf("libs/ops/cluster-controllers/src/drills/drill-window.ts");
+const drillWindow = constantsOf("libs/ops/host/src/controllers/drills/drill-window.ts");
 const hangs = constantsOf("libs/ops/supervisor/src/processes/hang-detector.ts");
 const probes = constantsOf("libs/ops/host/src/peers/probes.ts");
 const members = constantsOf("libs/ops/admin/src/status/members.ts");
 const roundTrips = constantsOf("libs/base/src/round-trips.ts");
-const timingWarnings = constantsOf("libs/ops/admin/src/status/round-trips.ts");
 const memberRules = constantsOf("libs/store/etcd-server/src/members/member-rules.ts");
-const rotation = constantsOf("libs/ops/host-plan/src/keys/plan-rotation.ts");
-const grants = constantsOf("libs/ops/host/src/run/admin-routes.ts");
-const manifests = constantsOf("libs/kube/apiserver/src/manifests/object-applier.ts");
+const rotation = constantsOf("libs/ops/plans/src/keys/plan-rotation.ts");
+const grants = constantsOf("libs/ops/host/src/port/admin-routes.ts");
+const manifests = constantsOf("libs/control/apiserver/src/manifests/object-applier.ts");
 const moveReader = constantsOf("libs/ops/admin/src/move/read-cluster.ts");
 const moveFindings = constantsOf("libs/ops/migration/src/check/findings.ts");
 
@@ -64,7 +63,6 @@ export const operations: Statements = {
     states`respond within ${members.number("responseTimeoutMs")}`,
     states`a round trip exceeds ${roundTrips.number("distanceMaxMs")}`,
   ],
-  "guides/upgrades.md": [states`warns if it is ${timingWarnings.number("unadaptedMaxMs")} or more`],
   "reference/operations.md": [
     states`at most ${memberRules.number("learnersWithStandbysMax")} learners`,
     states`previous one for ${rotation.number("rotationSettleMs")}`,

@@ -5,9 +5,9 @@ import { documentValuesMax, exactJson, type JsonValue, parseExactJson, StatusErr
 import { utf8Text } from "@triarch/base";
 import { stringify } from "yaml";
 import { systemPlatform } from "@triarch/platform";
-import { decodeBody } from "../../../libs/kube/apiserver/src/codec/body.ts";
-import { readYaml, YamlError } from "../../../libs/kube/apiserver/src/codec/yaml.ts";
-import { yamlText } from "../../../libs/kube/apiserver/src/codec/yaml-text.ts";
+import { decodeBody } from "../../../libs/control/apiserver/src/codec/body.ts";
+import { readYaml, YamlError } from "../../../libs/control/apiserver/src/codec/yaml.ts";
+import { yamlText } from "../../../libs/control/apiserver/src/codec/yaml-text.ts";
 import { nested } from "../../hostile/work/requests.ts";
 import { bodyBytesMax, deployment, deploymentKind, jsonTokens, repeat, requestOf } from "../api-samples.ts";
 import type { FuzzTarget } from "../target.ts";

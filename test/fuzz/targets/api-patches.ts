@@ -3,9 +3,9 @@ import { applyConfiguration, findResource, trackCreate, trackUpdate } from "@tri
 import { deepCopy, StatusError } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { decodeBody } from "../../../libs/kube/apiserver/src/codec/body.ts";
-import { readConfiguration } from "../../../libs/kube/apiserver/src/codec/configuration.ts";
-import { readPatch } from "../../../libs/kube/apiserver/src/handlers/patched-document.ts";
+import { decodeBody } from "../../../libs/control/apiserver/src/codec/body.ts";
+import { readConfiguration } from "../../../libs/control/apiserver/src/codec/configuration.ts";
+import { readPatch } from "../../../libs/control/apiserver/src/handlers/patched-document.ts";
 import { bodyBytesMax, deployment, deploymentKind, jsonTokens, repeat, requestOf } from "../api-samples.ts";
 import type { FuzzTarget } from "../target.ts";
 

@@ -1,8 +1,9 @@
 // What a client of the etcd port controls: gRPC framing, and requests as protobuf or as the gateway's JSON.
 import assert from "node:assert/strict";
 import { utf8 } from "@triarch/base";
-import { encodeFrame, FrameDecoder, GrpcError } from "@triarch/etcd-grpc/internal";
+import { encodeFrame, FrameDecoder, GrpcError } from "@triarch/etcd-grpc";
 import * as proto from "@triarch/etcd-proto";
+import { type MessageType, DecodeError } from "@triarch/protobuf";
 import type { FuzzTarget } from "../target.ts";
 
 const messageBytesMax = 2 * 1024 * 1024;
@@ -50,7 +51,7 @@ interface Codec {
 }
 
 /** A request that was accepted is written to the log, so every member must be able to read it back. */
-function codec<Init, Message extends Init>(type: proto.MessageType<Message, Init>, seed: Init): Codec {
+function codec<Init, Message extends Init>(type: MessageType<Message, Init>, seed: Init): Codec {
   const assertStable = (message: Message): void => {
     const encoded = type.encode(message);
     assert.equal(Buffer.compare(type.encode(type.decode(encoded)), encoded), 0, `${type.name} survives a round trip`);
@@ -89,7 +90,7 @@ const protobuf: FuzzTarget = {
     "nested groups": (sizeBytes) => selecting(0, Buffer.alloc(sizeBytes, 0x7b)),
   },
   run: (input) => codecOf(input)?.decode(input.subarray(1)),
-  isRejection: (error) => error instanceof proto.DecodeError,
+  isRejection: (error) => error instanceof DecodeError,
 };
 
 const gatewayJson: FuzzTarget = {
@@ -105,7 +106,7 @@ const gatewayJson: FuzzTarget = {
     "a long number": (sizeBytes) => selecting(2, utf8(`{"limit":"${"9".repeat(sizeBytes)}"}`)),
   },
   run: (input) => codecOf(input)?.fromJson(JSON.parse(Buffer.from(input.subarray(1)).toString())),
-  isRejection: (error) => error instanceof proto.DecodeError || error instanceof SyntaxError,
+  isRejection: (error) => error instanceof DecodeError || error instanceof SyntaxError,
 };
 
 export const targets: readonly FuzzTarget[] = [framing, protobuf, gatewayJson];

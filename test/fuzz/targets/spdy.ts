@@ -1,7 +1,7 @@
 // The bytes that a client sends on a SPDY connection, and header blocks that the target compresses for the fuzzer.
 import { Duplex } from "node:stream";
 import { constants, deflateSync } from "node:zlib";
-import { SpdyConnection, SpdyError } from "@triarch/streaming/internal";
+import { SpdyConnection, SpdyError } from "@triarch/streaming";
 import type { FuzzTarget } from "../target.ts";
 
 const chunkBytes = 1400;

@@ -1,9 +1,10 @@
 // The requests of the supervisor's port, from the body's bytes to the decision.
 import { Readable } from "node:stream";
-import { requireFreeIdentity } from "@triarch/enrollment";
-import { parseCredentials, parseCsrs, parseJoinRequest } from "@triarch/host/internal";
-import { parseCsr } from "@triarch/pki/internal";
-import { HttpFailure, LeasedFaults, readJson } from "@triarch/supervisor/internal";
+import { requireFreeIdentity } from "@triarch/cluster-api";
+import { parseCredentials, parseCsrs, parseJoinRequest } from "@triarch/host";
+import { parseCsr } from "@triarch/pki";
+import { HttpFailure, LeasedFaults, readJson } from "@triarch/supervisor";
+import { silentLogger } from "@triarch/telemetry";
 import type { FuzzTarget } from "../target.ts";
 
 const inputBytesMax = 64 * 1024;
@@ -55,7 +56,7 @@ export const targets: readonly FuzzTarget[] = [
       const faults = new LeasedFaults({
         describe: async () => ({}),
         inject: async () => ({ atMs: 0, heal: async () => {} }),
-        log: () => {},
+        logger: silentLogger,
         timers: { after: () => ({ cancel: () => {} }) },
       });
       await faults.handle(await bodyOf(input));

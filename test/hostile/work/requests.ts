@@ -12,8 +12,8 @@ export interface WorkCase {
   readonly name: string;
   /** Of the last request. */
   readonly statusCode: number;
-  /** The last one is measured, and the others prepare it. */
-  requests(): readonly WorkRequest[];
+  /** The last one is measured, and the others prepare it. @param webhook the `clientConfig` of webhook.ts */
+  requests(webhook: JsonObject): readonly WorkRequest[];
 }
 
 /** Just under the limit of a body, and that of the values that the main thread takes. */
@@ -24,8 +24,12 @@ export const configMaps = "/api/v1/namespaces/default/configmaps";
 export const pods = "/api/v1/namespaces/default/pods";
 export const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
-export function work(name: string, statusCode: number, requests: () => WorkRequest | readonly WorkRequest[]): WorkCase {
-  return { name, statusCode, requests: () => [requests()].flat() };
+export function work(
+  name: string,
+  statusCode: number,
+  requests: (webhook: JsonObject) => WorkRequest | readonly WorkRequest[],
+): WorkCase {
+  return { name, statusCode, requests: (webhook) => [requests(webhook)].flat() };
 }
 
 export function list<T>(count: number, itemOf: (index: number) => T): T[] {

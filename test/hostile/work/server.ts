@@ -1,6 +1,7 @@
 // A real API server with a probe on its main thread. measure.ts forks it with --expose-gc.
 import { readFileSync, writeFileSync } from "node:fs";
-import { standaloneMaster, startApiServer } from "@triarch/apiserver";
+import { standaloneServer, startApiServer } from "@triarch/apiserver";
+import { systemPlatform } from "@triarch/platform";
 
 export interface Cost {
   /** The most CPU time that the main thread used between two turns of its event loop. */
@@ -10,9 +11,12 @@ export interface Cost {
   readonly peakBytes: number;
 }
 
+/** "start" begins a measurement after a garbage collection. "mark" ends one and begins the next. "read" only reports. */
+export type Order = "start" | "read" | "mark";
+
 const [dataDir = "", token] = process.argv.slice(2);
 const options = { dataDir, port: 0, token, secure: false, serviceCidr: "10.96.0.0/16", logLevels: "error" };
-const master = await startApiServer(await standaloneMaster(options));
+const server = await startApiServer(await standaloneServer(options, { platform: systemPlatform }));
 
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage();
@@ -33,7 +37,7 @@ function onTurn(): void {
 
 setInterval(onTurn, 1);
 process.on("disconnect", () => process.exit(0));
-process.on("message", (order) => {
+process.on("message", (order: Order) => {
   if (order === "start") {
     // This kind of collection also returns free memory to the system.
     gc?.({ type: "major", execution: "sync", flavor: "last-resort" });
@@ -42,5 +46,6 @@ process.on("message", (order) => {
   }
   onTurn();
   process.send?.({ stallMs, cpuMs: cpuMs() - startMs, peakBytes: memoryBytes("VmHWM") - startBytes } satisfies Cost);
+  if (order === "mark") [startMs, lastTurnMs, stallMs] = [cpuMs(), cpuMs(), 0];
 });
-process.send?.(master.addresses[0]?.port);
+process.send?.(server.addresses[0]?.port);

@@ -1,5 +1,5 @@
 import type { Entry } from "@triarch/raft";
-import type { LogPosition } from "@triarch/raft-node/internal";
+import type { LogPosition } from "@triarch/raft-node";
 import type { KvState } from "../cluster/kv-state.ts";
 import type { Observer } from "../cluster/observer.ts";
 import type { SimProcess } from "../world/process.ts";

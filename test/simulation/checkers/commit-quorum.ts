@@ -1,5 +1,5 @@
 import type { ConfState, MemberId, Message } from "@triarch/raft";
-import type { SnapshotMeta } from "@triarch/raft-node/internal";
+import type { SnapshotMeta } from "@triarch/raft-node";
 import type { Observer, Sender } from "../cluster/observer.ts";
 import type { SimProcess } from "../world/process.ts";
 import { isQuorum } from "./quorums.ts";

@@ -1,5 +1,5 @@
 import type { Message } from "@triarch/raft";
-import type { WalReplay } from "@triarch/wal/internal";
+import type { WalReplay } from "@triarch/wal";
 import type { Observer, Sender } from "../cluster/observer.ts";
 import type { Report } from "./report.ts";
 

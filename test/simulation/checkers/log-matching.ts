@@ -1,6 +1,6 @@
 import { crc32c } from "@triarch/base";
 import type { Entry, Message } from "@triarch/raft";
-import type { WalReplay } from "@triarch/wal/internal";
+import type { WalReplay } from "@triarch/wal";
 import type { Observer, Sender } from "../cluster/observer.ts";
 import type { Report } from "./report.ts";
 

@@ -1,5 +1,5 @@
 import type { ConfState } from "@triarch/raft";
-import type { SnapshotMeta } from "@triarch/raft-node/internal";
+import type { SnapshotMeta } from "@triarch/raft-node";
 import type { Observer } from "../cluster/observer.ts";
 import type { SimProcess } from "../world/process.ts";
 import { haveDisjointQuorums } from "./quorums.ts";

@@ -1,7 +1,7 @@
 /** All members of one run, the network between them, and the observers. */
 import type { ConfState, MemberId } from "@triarch/raft";
-import { defaultLimits } from "@triarch/raft-node/internal";
-import type { InitialMember } from "@triarch/raft-node/internal";
+import { defaultLimits } from "@triarch/raft-node";
+import type { InitialMember } from "@triarch/raft-node";
 import { AcknowledgedWrites } from "../checkers/acknowledged-writes.ts";
 import { AgreedLog } from "../checkers/agreed-log.ts";
 import { AppliedOnce } from "../checkers/applied-once.ts";

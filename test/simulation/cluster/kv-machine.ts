@@ -4,8 +4,8 @@
  * it.
  */
 import type { ConfState, Entry } from "@triarch/raft";
-import type { LogPosition, OutgoingSnapshot, SnapshotMeta, StateMachine } from "@triarch/raft-node/internal";
-import type { WalDisk } from "@triarch/wal/internal";
+import type { LogPosition, OutgoingSnapshot, SnapshotMeta, StateMachine } from "@triarch/raft-node";
+import type { WalDisk } from "@triarch/wal";
 import type { SimProcess } from "../world/process.ts";
 import { never } from "../world/process.ts";
 import { decodeWrite, KvState } from "./kv-state.ts";

@@ -2,11 +2,11 @@
 import { seededRng } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
-import { startRaftNode } from "@triarch/raft-node/internal";
-import type { RaftNode, RaftNodeOptions } from "@triarch/raft-node/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { openWal } from "@triarch/wal/internal";
-import type { WalReplay } from "@triarch/wal/internal";
+import { startRaftNode } from "@triarch/raft-node";
+import type { RaftNode, RaftNodeOptions } from "@triarch/raft-node";
+import { silentLogger } from "@triarch/telemetry";
+import { openWal } from "@triarch/wal";
+import type { WalReplay } from "@triarch/wal";
 import { SimDirectory } from "../world/directory.ts";
 import { DiskFaults } from "../world/disk-faults.ts";
 import type { Network } from "../world/network.ts";

@@ -1,7 +1,7 @@
 /** The events of a run that checkers and the report can observe. Each is reported as it happens, before its effects. */
 import type { ConfState, Entry, Message } from "@triarch/raft";
-import type { LogPosition, RaftNode, SnapshotMeta } from "@triarch/raft-node/internal";
-import type { WalReplay } from "@triarch/wal/internal";
+import type { LogPosition, RaftNode, SnapshotMeta } from "@triarch/raft-node";
+import type { WalReplay } from "@triarch/wal";
 import type { SimProcess } from "../world/process.ts";
 import type { KvState } from "./kv-state.ts";
 

@@ -1,6 +1,6 @@
 /** The plan of one seed: its cluster, its limits, and which faults occur how often. All of these vary between seeds. */
 import { seededRng } from "@triarch/base";
-import type { RaftNodeLimits, RaftTiming } from "@triarch/raft-node/internal";
+import type { RaftNodeLimits, RaftTiming } from "@triarch/raft-node";
 
 export const faultNames = [
   "kill",

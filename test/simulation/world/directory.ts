@@ -2,7 +2,7 @@
  * One directory of a simulated disk. Creations, renames and removals become durable only with `syncDirectory`. A power
  * cut keeps a random prefix of the unsynced ones.
  */
-import type { WalDisk, WalFile } from "@triarch/wal/internal";
+import type { WalDisk, WalFile } from "@triarch/wal";
 import type { DiskFaults } from "./disk-faults.ts";
 import { SimFile } from "./file.ts";
 import { Inode } from "./inode.ts";

@@ -1,5 +1,5 @@
 /** An open file of a simulated disk, as one process uses it. */
-import type { WalFile } from "@triarch/wal/internal";
+import type { WalFile } from "@triarch/wal";
 import { systemError } from "./directory.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import { isAllZero } from "./inode.ts";

@@ -1,7 +1,7 @@
 /** One snapshot transfer, piece by piece. It is aborted if the path or the receiver is unavailable for too long. */
 import { concatBytes } from "@triarch/base";
-import { encodeMessages } from "@triarch/raft-node/internal";
-import type { OutgoingSnapshot } from "@triarch/raft-node/internal";
+import { encodeMessages } from "@triarch/raft-node";
+import type { OutgoingSnapshot } from "@triarch/raft-node";
 import type { Message } from "@triarch/raft";
 import { never } from "./process.ts";
 import type { SimTransport } from "./transport.ts";

@@ -4,8 +4,8 @@
  */
 import { assert } from "@triarch/base";
 import type { Timer } from "@triarch/base";
-import { decodeMessages, encodeMessages } from "@triarch/raft-node/internal";
-import type { OutgoingSnapshot, PeerTransport, TransportHandlers } from "@triarch/raft-node/internal";
+import { decodeMessages, encodeMessages } from "@triarch/raft-node";
+import type { OutgoingSnapshot, PeerTransport, TransportHandlers } from "@triarch/raft-node";
 import type { MemberId, Message } from "@triarch/raft";
 import { PeerLink } from "./link.ts";
 import type { Network } from "./network.ts";

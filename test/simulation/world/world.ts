@@ -3,9 +3,8 @@
  * all promises that it triggers in the code under test settle before the next event. No real timer, socket or file is
  * involved, so a seed determines the run.
  */
-import { seededRng } from "@triarch/base";
-import type { Rng, Timer } from "@triarch/base";
-import { EventQueue } from "@triarch/time";
+import { type Rng, seededRng, type Timer } from "@triarch/base";
+import { EventQueue } from "@triarch/test-support";
 
 export interface Violation {
   readonly checker: string;

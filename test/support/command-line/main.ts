@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { format } from "node:util";
-import type { CommandResult } from "@triarch/machine/internal";
+import type { CommandResult } from "@triarch/machine";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { ensureBuilt } from "../../../tools/build/freshness.js";
 

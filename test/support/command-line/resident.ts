@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { commandPath, type CommandResult } from "@triarch/machine/internal";
+import { commandPath, type CommandResult } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { cleanEnv } from "../command.ts";
 

@@ -1,13 +1,13 @@
 /**
- * One store member as a process with its etcd port, like a master's store thread without the API server. Its argument
+ * One store member as a process with its etcd port, like a server's store thread without the API server. Its argument
  * is its configuration. It prints one line of JSON when it is serving.
  */
 import { readFileSync } from "node:fs";
-import { startEtcdGrpc } from "@triarch/etcd-grpc/internal";
-import { type InitialMember } from "@triarch/etcd-server/internal";
+import { startEtcdGrpc } from "@triarch/etcd-grpc";
+import { type InitialMember } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import type { RaftTiming } from "@triarch/raft-node/internal";
-import { createLogger, createRegistry } from "@triarch/telemetry/internal";
+import type { RaftTiming } from "@triarch/raft-node";
+import { createLogger, createRegistry } from "@triarch/telemetry";
 import { startStore } from "../../../libs/store/etcd-server/test/start-store.ts";
 
 export interface MemberConfig {

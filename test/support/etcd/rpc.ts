@@ -1,8 +1,8 @@
 // etcd's methods by name, and a connection that calls them. It works with both etcd and triarch.
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
-import { decodeGrpcMessage, encodeFrame, FrameDecoder, GrpcError, grpcCodes } from "@triarch/etcd-grpc/internal";
+import { decodeGrpcMessage, encodeFrame, FrameDecoder, GrpcError, grpcCodes } from "@triarch/etcd-grpc";
 import * as proto from "@triarch/etcd-proto";
-import type { MessageType } from "@triarch/etcd-proto";
+import type { MessageType } from "@triarch/protobuf";
 
 export interface Rpc<In, InInit, Out, OutInit> {
   readonly path: string;

@@ -1,5 +1,5 @@
 // The benchmark's objects: a 1 kB ConfigMap, and a pod of a typical web application's Deployment.
-import { numberMark } from "./protocol.ts";
+import { numberMark } from "./request-shape.ts";
 
 export const configMap = (name: string, bytes: number): string =>
   JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data: { value: "x".repeat(bytes) } });

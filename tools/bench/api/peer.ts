@@ -1,16 +1,15 @@
-// The reference system, if installed: three kube-apiservers on three etcd members, with a load process of their own.
-// They use their default settings, and mutual TLS everywhere as triarch's masters do.
+// The reference system, if installed: three kube-apiservers on three etcd members.
+// They use their default settings, and mutual TLS everywhere as triarch's servers do.
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterAccess } from "@triarch/client/internal";
-import { hasCommand } from "@triarch/machine/internal";
+import type { ClusterAccess } from "@triarch/client";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
+import { Agent, request } from "undici";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { progress } from "../figures.ts";
-import { LoadProcess } from "./load-client.ts";
-import type { RequestShape } from "./protocol.ts";
 
 const program = "kube-apiserver";
 const etcdBasePort = 23_800;
@@ -19,7 +18,7 @@ const readyTimeoutMs = 120_000;
 const readyPollMs = 250;
 
 export class Peer {
-  readonly load: LoadProcess;
+  readonly #agent: Agent;
   readonly #etcd: BenchCluster;
   readonly #servers: readonly ChildProcess[];
   readonly #ended: Promise<unknown>;
@@ -28,7 +27,7 @@ export class Peer {
     this.#etcd = etcd;
     this.#servers = apiPorts.map((port) => spawn(program, flagsOf(port, etcd), { stdio: "ignore" }));
     this.#ended = Promise.all(this.#servers.map((server) => new Promise((resolve) => server.once("close", resolve))));
-    this.load = new LoadProcess({ urls: apiPorts.map((port) => `https://127.0.0.1:${port}`), tls: etcd.tls });
+    this.#agent = new Agent({ connect: { ...etcd.tls }, headersTimeout: readyTimeoutMs });
   }
 
   /** Resolves once pods can be created in `namespace`. @returns undefined if kube-apiserver or etcd is not installed */
@@ -69,7 +68,7 @@ export class Peer {
   }
 
   async close(): Promise<void> {
-    await this.load.close();
+    await this.#agent.destroy();
     for (const server of this.#servers) server.kill("SIGKILL");
     await this.#ended;
     await this.#etcd.stop();
@@ -79,7 +78,7 @@ export class Peer {
     const giveUpMs = performance.now() + readyTimeoutMs;
     for (;;) {
       try {
-        return await this.#send({ method: "GET", path: "/readyz" }, 200, server);
+        return await this.#send(server, "/readyz");
       } catch (cause) {
         const child = this.#servers[server];
         if (child?.exitCode === null && performance.now() < giveUpMs) await delay(readyPollMs);
@@ -89,12 +88,17 @@ export class Peer {
   }
 
   #create(path: string, name: string): Promise<void> {
-    return this.#send({ method: "POST", path, body: JSON.stringify({ metadata: { name } }) }, 201, 0);
+    return this.#send(0, path, JSON.stringify({ metadata: { name } }));
   }
 
-  async #send(request: RequestShape, expectedStatus: number, firstMaster: number): Promise<void> {
-    const once = { kind: "loop", connections: 1, requests: 1, firstNumber: 0 } as const;
-    await this.load.run({ ...once, request, expectedStatus, firstMaster });
+  async #send(server: number, path: string, body?: string): Promise<void> {
+    const post = body === undefined ? {} : { method: "POST", body, headers: { "content-type": "application/json" } };
+    const response = await request(`https://127.0.0.1:${apiPorts[server]}${path}`, {
+      dispatcher: this.#agent,
+      ...post,
+    });
+    const text = await response.body.text();
+    if (response.statusCode >= 300) throw new Error(`${path}: ${response.statusCode} ${text.slice(0, 300)}`);
   }
 }
 

@@ -1,5 +1,5 @@
 // A request that is serialized once. Only the number in it is updated.
-import { numberMark, type RequestShape } from "./protocol.ts";
+import { numberMark, type RequestShape } from "./request-shape.ts";
 
 export class RequestBytes {
   readonly bytes: Buffer;

@@ -2,8 +2,14 @@
 // BENCH_PODS sets the size of the Deployment (3,000); the other workloads have a third of that.
 import { setTimeout as delay } from "node:timers/promises";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs, type KubeClient, type ResourceRef } from "@triarch/client/internal";
-import { createInformer, namespaceIndex } from "@triarch/informer/internal";
+import {
+  createInformer,
+  type KubeClient,
+  kubeClientFromFile,
+  namespaceIndex,
+  type ResourceRef,
+  resourceRefs,
+} from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { median, progress, short, table } from "../figures.ts";
 import { measuresOf, type Outcome } from "../outcome.ts";

@@ -1,14 +1,14 @@
-// The two sides of the comparison: three masters, one controller manager and optionally one scheduler.
+// The two sides of the comparison: three servers, one controller manager and optionally one scheduler.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { renderKubeconfig } from "@triarch/client/internal";
-import { hasCommand } from "@triarch/machine/internal";
+import { renderKubeconfig } from "@triarch/client";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { Peer } from "../api/peer.ts";
-import { freeBasePort, startMasters, thisCheckout } from "../masters.ts";
+import { freeBasePort, startServers, thisCheckout } from "../servers.ts";
 
 /** The benchmarks' nodes have no kubelet. Without this, the slower side would also pay for marking them unreachable. */
 const nodeGracePeriod = "1h";
@@ -17,8 +17,8 @@ const patientElection = ["leader-elect-lease-duration=120s", "leader-elect-renew
 
 export interface ControlPlane {
   readonly kubeconfig: string;
-  /** A Kubernetes master is a kube-apiserver and an etcd member. */
-  readonly pids: Readonly<Record<"scheduler" | "controller manager" | "masters", readonly number[]>>;
+  /** A Kubernetes server is a kube-apiserver and an etcd member. */
+  readonly pids: Readonly<Record<"scheduler" | "controller manager" | "servers", readonly number[]>>;
 }
 
 export type StartControlPlane = (
@@ -30,7 +30,7 @@ export type StartControlPlane = (
 export const triarchOf =
   (checkout: string): StartControlPlane =>
   async (resources, { withScheduler }) => {
-    const masters = await startMasters(
+    const servers = await startServers(
       await freeBasePort([24_100, 24_400, 24_700]),
       [
         "--controller-manager-arg",
@@ -39,19 +39,19 @@ export const triarchOf =
       ],
       checkout,
     );
-    resources.defer(() => masters.close());
-    const processes = await masters.processes();
+    resources.defer(() => servers.close());
+    const processes = await servers.processes();
     for (const name of processes.keys()) {
       const isStandby = /^(scheduler|controller-manager)-[23]$/.test(name);
-      if (isStandby || (name === "scheduler-1" && !withScheduler)) await masters.order("stop", name);
+      if (isStandby || (name === "scheduler-1" && !withScheduler)) await servers.order("stop", name);
     }
     const pidsOf = (...names: string[]): number[] => names.flatMap((name) => processes.get(name) ?? []);
     return {
-      kubeconfig: masters.kubeconfig,
+      kubeconfig: servers.kubeconfig,
       pids: {
         scheduler: withScheduler ? pidsOf("scheduler-1") : [],
         "controller manager": pidsOf("controller-manager-1"),
-        masters: pidsOf("m1", "m2", "m3"),
+        servers: pidsOf("m1", "m2", "m3"),
       },
     };
   };
@@ -83,7 +83,7 @@ export const startKubernetes: StartControlPlane = async (resources, { withSchedu
   const scheduler = withScheduler
     ? [await startComponent(resources, "kube-scheduler", [`--kubeconfig=${kubeconfig}`])]
     : [];
-  return { kubeconfig, pids: { scheduler, "controller manager": [manager], masters: peer.pids } };
+  return { kubeconfig, pids: { scheduler, "controller manager": [manager], servers: peer.pids } };
 };
 
 /** @returns the process id */

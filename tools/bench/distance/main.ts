@@ -1,6 +1,6 @@
 // Usage: main.ts ROUNDS SECONDS, in a new network namespace. It prints the trials as JSON.
 import { assertDefined } from "@triarch/base";
-import { Lab } from "@triarch/lab";
+import { SystemdLab } from "@triarch/lab";
 import { siteNames, threeSites } from "../../../test/lab/three-sites.ts";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { progress, short } from "../figures.ts";
@@ -12,7 +12,7 @@ const longestMs = Math.max(...threeSites.links.map(({ roundTripMs }) => roundTri
 const etcdFlags = [`--heartbeat-interval=${longestMs}`, `--election-timeout=${10 * longestMs}`];
 
 // The members end with the lab.
-await using lab = await Lab.create({ ...threeSites, isRouter: true });
+await using lab = await SystemdLab.create({ ...threeSites, isRouter: true });
 const hosts = siteNames.map((name) => ({ address: lab.site(name).address, enter: lab.site(name).router.enter }));
 const ours = await BenchCluster.ours(lab.folder, 23_000, { hosts });
 const peer = assertDefined(await BenchCluster.etcd(lab.folder, 24_000, { hosts, etcdFlags }), "etcd is on the PATH");

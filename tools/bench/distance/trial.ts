@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, retry, systemTimers } from "@triarch/base";
 import { MoveLeaderRequest, PutRequest, StatusRequest, StatusResponse } from "@triarch/etcd-proto";
-import type { Site } from "@triarch/lab";
+import type { LabSite } from "@triarch/lab";
 import { siteNames } from "../../../test/lab/three-sites.ts";
 import type { BenchCluster } from "../etcd/clusters.ts";
 import type { LoadConnection } from "../etcd/grpc-load.ts";
@@ -25,7 +25,7 @@ interface TrialOptions {
   readonly peer: BenchCluster;
   readonly leader: (typeof siteNames)[number];
   /** The leader's. */
-  readonly site: Site;
+  readonly site: LabSite;
   readonly writeMs: number;
 }
 

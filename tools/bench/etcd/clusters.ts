@@ -8,8 +8,8 @@ import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertDefined } from "@triarch/base";
 import { StatusRequest, StatusResponse } from "@triarch/etcd-proto";
-import { hasCommand } from "@triarch/machine/internal";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { hasCommand } from "@triarch/machine";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { bundleProgram } from "../../build/bundle.ts";
 import { LoadConnection, type LoadTls } from "./grpc-load.ts";
@@ -34,7 +34,7 @@ const onLoopback: Placement = { hosts: [1, 2, 3].map(() => ({ address: "127.0.0.
 
 const statusPath = "/etcdserverpb.Maintenance/Status";
 const settleTimeoutMs = 60_000;
-/** The young generation is as large as that of a master's store thread. */
+/** The young generation is as large as that of a server's store thread. */
 const flags = ["--max-semi-space-size=8"];
 const top = join(import.meta.dirname, "../../..");
 const bundleDir = join(top, "node_modules/.cache/bench");
@@ -237,7 +237,7 @@ async function credentials(dir: string, { hosts }: Placement): Promise<Credentia
     nowMs,
     validityDays: 1,
     // This group is for a kube-apiserver that uses these members.
-    organizations: ["system:masters"],
+    organizations: ["system:servers"],
   });
   const write = async (name: string, pem: string): Promise<string> => {
     const file = join(dir, name);

@@ -1,6 +1,6 @@
 // A minimal gRPC client for load generation. Both servers get the same client, which does little beyond HTTP/2.
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
-import { encodeFrame, FrameDecoder } from "@triarch/etcd-grpc/internal";
+import { encodeFrame, FrameDecoder } from "@triarch/etcd-grpc";
 
 export interface LoadTls {
   readonly ca: string;

@@ -32,7 +32,7 @@ const pick = (connections: readonly LoadConnection[], n: number): LoadConnection
 
 const key = (prefix: string, n: number): Uint8Array => utf8(`${prefix}/${String(n % keys).padStart(8, "0")}`);
 
-export const puts: Load = {
+const puts: Load = {
   name: "put 256 B",
   clients: [1, 64, 256],
   prepare: async (connections) => (n) =>

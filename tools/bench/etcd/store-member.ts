@@ -1,8 +1,8 @@
 // A store member with its etcd port and no Kubernetes API, comparable to an etcd process. One argument holds its
 // configuration.
-import { startEtcdGrpc } from "@triarch/etcd-grpc/internal";
+import { startEtcdGrpc } from "@triarch/etcd-grpc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createLogger, createRegistry } from "@triarch/telemetry/internal";
+import { createLogger, createRegistry } from "@triarch/telemetry";
 import type { MemberConfig } from "./clusters.ts";
 import { startStore } from "../../../libs/store/etcd-server/test/start-store.ts";
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { localImage, removeMountedTree, runCommand } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { localImage, removeMountedTree, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { idle, namespace, podsOn } from "../../../apps/kubelet/test/support/pods.ts";
 import {

@@ -1,10 +1,10 @@
-// Three masters beside three kube-apiservers on etcd, loaded by `wrk`. It has no client certificates, so both sides
+// Three servers beside three kube-apiservers on etcd, loaded by `wrk`. It has no client certificates, so both sides
 // authenticate a service account's token.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { seededRng, systemClock } from "@triarch/base";
-import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startApiSides } from "./api-sides.ts";
 import { compare, warmUp, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";

@@ -1,6 +1,6 @@
 // The store and the API beside their peers, loaded by programs that are not ours. A Node client would take a large share
 // of the machine, which makes two servers look more alike than they are.
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { withFolder } from "../etcd/clusters.ts";
 import { median, progress, range, short, table } from "../figures.ts";

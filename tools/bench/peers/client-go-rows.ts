@@ -1,8 +1,8 @@
-// Three masters beside three kube-apiservers on etcd, loaded by the Go program in ../client-go.
+// Three servers beside three kube-apiservers on etcd, loaded by the Go program in ../client-go.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { renderKubeconfig } from "@triarch/client/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { renderKubeconfig } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { go } from "../../test/programs/go-module.ts";
 import { startApiSides, type ApiSide } from "./api-sides.ts";

@@ -5,7 +5,7 @@ import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { median } from "../figures.ts";
 
 const serverCount = 3;

@@ -1,7 +1,7 @@
 // Three store members beside three of etcd, loaded by etcd's `benchmark`.
 import { utf8 } from "@triarch/base";
 import { PutRequest } from "@triarch/etcd-proto";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { compare, warmUp, type Comparison, type ComparisonOptions, type LoadResult } from "./comparison.ts";

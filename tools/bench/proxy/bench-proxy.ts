@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { condaPrograms } from "@triarch/test-support";
 import { median, short, table } from "../figures.ts";

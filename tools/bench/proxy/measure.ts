@@ -10,10 +10,10 @@ import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { EndpointSlice, Node, Service } from "@triarch/apimachinery";
-import { standaloneMaster, startApiServer } from "@triarch/apiserver";
+import { standaloneServer, startApiServer } from "@triarch/apiserver";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, resourceRefs } from "@triarch/client/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { kubeClientFromFile, resourceRefs } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { median, progress } from "../figures.ts";
 import { residentBytes } from "../processes.ts";
@@ -114,14 +114,17 @@ createServer((socket) => socket.on("error", () => undefined).end(socket.localAdd
 const folder = await mkdtemp(join(tmpdir(), "bench-proxy-"));
 const kubeconfig = join(folder, "kubeconfig");
 const api = await startApiServer(
-  await standaloneMaster({
-    dataDir: join(folder, "api"),
-    port: 6443,
-    token: "bench",
-    secure: true,
-    serviceCidr: "10.96.0.0/16",
-    logLevels: "silent",
-  }),
+  await standaloneServer(
+    {
+      dataDir: join(folder, "api"),
+      port: 6443,
+      token: "bench",
+      secure: true,
+      serviceCidr: "10.96.0.0/16",
+      logLevels: "silent",
+    },
+    { platform },
+  ),
 );
 await writeFile(
   kubeconfig,

@@ -3,7 +3,7 @@ import { availableParallelism, cpus, loadavg } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { version } from "@triarch/base";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { triarchProgram } from "../../test/test-clusters.ts";
 import { progress } from "../figures.ts";

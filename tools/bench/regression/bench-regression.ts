@@ -2,7 +2,7 @@
 // do the work at the same time, so a change in the machine's speed affects both, and cancels in each round's ratio.
 import { resolve } from "node:path";
 import { progress, ratioInterval, short, table } from "../figures.ts";
-import { thisCheckout } from "../masters.ts";
+import { thisCheckout } from "../servers.ts";
 import { canCount } from "./perf-counter.ts";
 import { requestLoads } from "./requests.ts";
 import { installedRestRounds, localRounds, type Round, type Setup } from "./rounds.ts";

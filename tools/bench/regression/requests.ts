@@ -7,7 +7,7 @@ import { assertDefined } from "@triarch/base";
 import type { ApiFixture } from "../api/fixture.ts";
 import { HttpConnection } from "../api/http-connection.ts";
 import { configMap, podManifest } from "../api/manifests.ts";
-import { numberMark, type RequestShape } from "../api/protocol.ts";
+import { numberMark, type RequestShape } from "../api/request-shape.ts";
 import { RequestBytes } from "../api/request-bytes.ts";
 import { LoadConnection } from "../etcd/grpc-load.ts";
 import { loads } from "../etcd/loads.ts";
@@ -53,16 +53,17 @@ export const requestLoads: Readonly<Record<string, RequestLoad>> = {
   },
   informer: {
     perSlice: 3,
-    fill: ({ load }) =>
-      load.run({
-        kind: "loop",
-        request: { method: "POST", path: `${core}/pods`, body: podManifest({ containers: "one" }) },
-        expectedStatus: 201,
-        requests: pods,
-        connections: clientsPerServer,
-        firstNumber: 0,
-        firstMaster: 0,
-      }),
+    fill: async (fixture) => {
+      using connections = new DisposableStack();
+      const body = podManifest({ containers: "one" });
+      const clients = await repeating({ method: "POST", path: `${core}/pods`, body }, 1)(fixture, connections);
+      let left = pods;
+      await Promise.all(
+        clients.map(async (createPod) => {
+          while (left-- > 0) await createPod();
+        }),
+      );
+    },
     connect: async (fixture, connections) =>
       openSessions(fixture, connections).map((session) => () => startInformer(session)),
   },

@@ -1,12 +1,12 @@
 // Runs the workloads on two clusters side by side.
 import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { ApiFixture } from "../api/fixture.ts";
 import { progress } from "../figures.ts";
 import { startInstalledServers } from "../idle-installed.ts";
-import { freeBasePort } from "../masters.ts";
+import { freeBasePort } from "../servers.ts";
 import { namespace, requestLoads, type Client, type RequestLoad } from "./requests.ts";
 import { startMeter, type Work } from "./work-meter.ts";
 
@@ -14,7 +14,7 @@ const settleMs = 60_000;
 const restMs = 60_000;
 /** The sides wait for each other after each slice, so that neither has the machine to itself. */
 const slices = { warmUp: 12, measured: 20 };
-const masters = ["m1", "m2", "m3"];
+const servers = ["m1", "m2", "m3"];
 const readyPollMs = 250;
 const readyPollsMax = 480;
 
@@ -61,14 +61,14 @@ export async function* localRounds(setup: Setup): AsyncGenerator<Round> {
   const loads = Object.entries(requestLoads).filter(([name]) => workloads.includes(name));
   if (loads.length === 0 && !workloads.includes("start")) return;
   await both(fixtures, async (fixture) => {
-    await fixture.leaveMastersAlone();
+    await fixture.leaveServersAlone();
     for (const [, load] of loads) await load.fill?.(fixture);
   });
   await confineToOneCore([process.pid, ...(await both(fixtures, ({ cluster }) => cluster.supervisorPid()))]);
   for (let round = 0; round < rounds; round++) {
     // Two runs of one program differ in what V8 compiles. Each round has new processes, so the interval includes that.
-    await both(fixtures, ({ cluster }) => Promise.all(masters.map((name) => cluster.order("stop", name))));
-    const start = await metered(pids, setup, masters.length, () => both(fixtures, startServers));
+    await both(fixtures, ({ cluster }) => Promise.all(servers.map((name) => cluster.order("stop", name))));
+    const start = await metered(pids, setup, servers.length, () => both(fixtures, startServers));
     if (workloads.includes("start")) yield { workload: "start", work: start };
     for (const [workload, load] of loads) yield { workload, work: await requestRound(fixtures, load, setup) };
   }
@@ -105,7 +105,7 @@ async function requestRound(fixtures: Pair<ApiFixture>, load: RequestLoad, setup
     }
   };
   await run(slices.warmUp);
-  const pids = [() => fixtures[0].masterPids(), () => fixtures[1].masterPids()] as const;
+  const pids = [() => fixtures[0].serverPids(), () => fixtures[1].serverPids()] as const;
   return await metered(pids, setup, slices.measured * load.perSlice, () => run(slices.measured));
 }
 
@@ -119,9 +119,9 @@ async function send(clients: readonly Client[], requests: number): Promise<void>
 }
 
 async function startServers(fixture: ApiFixture): Promise<void> {
-  await Promise.all(masters.map((name) => fixture.cluster.order("start", name)));
-  for (const [master, name] of masters.entries()) {
-    for (let polls = 0; !(await fixture.isReady(master)); polls++) {
+  await Promise.all(servers.map((name) => fixture.cluster.order("start", name)));
+  for (const [server, name] of servers.entries()) {
+    for (let polls = 0; !(await fixture.isReady(server)); polls++) {
       if (polls === readyPollsMax) throw new Error(`${name} of ${fixture.cluster.dataDir} did not get ready`);
       await delay(readyPollMs);
     }

@@ -1,10 +1,10 @@
 // The lag of continuous backup: from the acknowledgement of a write until a segment in the directory contains it.
 import { setTimeout as delay } from "node:timers/promises";
-import type { AdminAccess } from "@triarch/access/internal";
+import type { AdminAccess } from "@triarch/cluster-api";
 import { Catalog, listDirectory } from "@triarch/backups";
 import { assertDefined, utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { newestMember, withMember } from "@triarch/recovery/internal";
+import { newestMember, withMember } from "@triarch/recovery";
 
 /** Not a divisor of the interval between segments, so that the writes fall on every phase of it. */
 const writeIntervalMs = 37;

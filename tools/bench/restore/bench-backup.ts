@@ -2,11 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { openAdminAccess, type AdminAccess } from "@triarch/access/internal";
-import { generateAgeKey } from "@triarch/backup-io";
+import { openAdminAccess, type AdminAccess } from "@triarch/cluster-api";
+import { generateAgeKey } from "@triarch/backups";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { newestMember, openSnapshot, withMember } from "@triarch/recovery/internal";
+import { newestMember, openSnapshot, withMember } from "@triarch/recovery";
 import { TestCluster } from "../../../test/support/cluster.ts";
 import { until } from "../../../test/support/until.ts";
 import { median, table, worst } from "../figures.ts";
@@ -25,7 +25,7 @@ interface Lag {
   readonly maxMs: number;
 }
 
-/** Three masters, an encrypted archive in a directory, and rounds with and without it in turn. */
+/** Three servers, an encrypted archive in a directory, and rounds with and without it in turn. */
 export async function benchBackup(options: {
   readonly rounds: number;
   readonly seconds: number;

@@ -1,6 +1,6 @@
-// Resident memory of one master and its components with many Secrets and ConfigMaps: after writing, and after a restart.
+// Resident memory of one server and its components with many Secrets and ConfigMaps: after writing, and after a restart.
 import { setTimeout as delay } from "node:timers/promises";
-import { LargeData, MasterApi, residentMemory } from "../../../test/recovery/large-data.ts";
+import { LargeData, ServerApi, residentMemory } from "../../../test/recovery/large-data.ts";
 import { TestCluster } from "../../../test/support/cluster.ts";
 import { table } from "../figures.ts";
 import type { Outcome } from "../outcome.ts";
@@ -31,7 +31,7 @@ export async function benchMemory(options: {
         return { phase, name, idleMB, nowMB, peakMB, fileMB, perStoredByte };
       });
     };
-    await using api = await MasterApi.connect(cluster, `https://127.0.0.1:${basePort + 1}`);
+    await using api = await ServerApi.connect(cluster, `https://127.0.0.1:${basePort + 1}`);
     await data.write(api);
     const written = await measure("written");
     await cluster.mustTriarch(["down"]);

@@ -7,7 +7,7 @@ import { encodeProtobuf } from "@triarch/api";
 import { utf8 } from "@triarch/base";
 import { planSnapshot } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { encodeRevisionKey } from "@triarch/mvcc";
 import { systemPlatform as platform } from "@triarch/platform";
 import { callApi, createPki, startKubernetes } from "../../../test/recovery/real-kubernetes.ts";

@@ -3,7 +3,7 @@
 // BENCH_NODES sets the number of nodes (200). Each has eight devices, and gets five pods.
 import { resolve } from "node:path";
 import type { DeviceClass, ResourceClaimTemplate, ResourceSlice } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { buildScheduler, startKubeScheduler } from "../../kubernetes/release/scheduler-program.ts";
 import { type StartControlPlane, startTriarch, triarchOf } from "../controllers/control-planes.ts";
 import { median, short, table } from "../figures.ts";

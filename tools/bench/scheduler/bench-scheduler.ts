@@ -9,11 +9,10 @@ import {
 import { median, progress, short, table } from "../figures.ts";
 import { measuresOf, type Outcome } from "../outcome.ts";
 import { loadAverage } from "../processes.ts";
-import { measureDecisions } from "./decisions.ts";
 import { MeasuredCluster, type Figures } from "./measured-cluster.ts";
 import { benchTemplate } from "./workloads.ts";
 
-const parts = ["triarch", "kubernetes", "filling", "decisions"];
+const parts = ["triarch", "kubernetes"];
 
 /** `only` selects some of `parts`, separated by commas. @throws Error if either side does not bind every pod */
 export async function benchScheduler(options: {
@@ -31,8 +30,6 @@ export async function benchScheduler(options: {
   for (let round = 0; round < options.rounds; round++) {
     if (runs("triarch")) ours.push(await measureWorkloads(startTriarch, nodes));
     if (runs("kubernetes")) theirs.push(await measureWorkloads(startKubernetes, nodes));
-    if (runs("filling")) ours.push(await measureFilling(nodes));
-    if (runs("decisions")) ours.push(measureDecisions(nodes, false), measureDecisions(nodes, true));
   }
   const names = new Set([...ours, ...theirs].flatMap((figures) => Object.keys(figures)));
   const rows = [...names].map((name) => ({ name, triarch: medianOf(ours, name), kubernetes: medianOf(theirs, name) }));
@@ -71,19 +68,6 @@ async function measureWorkloads(start: StartControlPlane, nodes: number): Promis
     ...named("memory, MiB", await cluster.memoryMiB()),
     "load average": await loadAverage(),
   };
-}
-
-/** The cost of the same Deployment at 3 and at 30 bound pods per node. */
-async function measureFilling(nodes: number): Promise<Figures> {
-  await using resources = new AsyncDisposableStack();
-  const cluster = await MeasuredCluster.start(startTriarch, nodes, resources);
-  const figures: Figures = {};
-  for (let step = 0; cluster !== undefined && step <= 10; step++) {
-    const cost = await cluster.deploy([benchTemplate(step, false)], 3 * nodes);
-    if (step !== 1 && step !== 10) continue;
-    Object.assign(figures, named(`at ${step * 3 * nodes} pods`, { ...cost, "load average": await loadAverage() }));
-  }
-  return figures;
 }
 
 function named(prefix: string, figures: Figures): Figures {

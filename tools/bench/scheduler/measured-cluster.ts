@@ -2,13 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { seededRng, systemClock } from "@triarch/base";
 import {
+  createInformer,
   type KubeClient,
   kubeClientFromFile,
   type KubeObject,
+  namespaceIndex,
   type ResourceRef,
   resourceRefs,
-} from "@triarch/client/internal";
-import { createInformer, namespaceIndex } from "@triarch/informer/internal";
+} from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { ControlPlane, StartControlPlane } from "../controllers/control-planes.ts";
 import { progress, short } from "../figures.ts";

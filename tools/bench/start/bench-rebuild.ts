@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { mkdtemp, mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connectWith } from "@triarch/access/internal";
-import { resourceRefs } from "@triarch/client/internal";
-import { clusterPaths } from "@triarch/host-files/internal";
+import { connectWith } from "@triarch/cluster-api";
+import { resourceRefs } from "@triarch/client";
+import { clusterPaths } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { must } from "../../../test/support/cluster.ts";
 import { runProgram, startProgram, type BackgroundProgram } from "../../../test/support/command.ts";
 import { sizesOf, timesOutcome } from "../recovery/times.ts";
@@ -23,8 +23,8 @@ export async function benchRebuild(options: StartOptions): Promise<string> {
   const { ours, baseline } = await installSides(folder.path, options);
   const [objects = 0] = sizesOf(options, [2_000]);
   await saveBackup(baseline, folder.path, objects);
-  const timed = (program: string, procedure: (site: Site) => Promise<unknown>) => async () => {
-    await using site = new Site(program, await mkdtemp(join(folder.path, "site-")));
+  const timed = (program: string, procedure: (site: RebuildSite) => Promise<unknown>) => async () => {
+    await using site = new RebuildSite(program, await mkdtemp(join(folder.path, "site-")));
     const startMs = performance.now();
     await procedure(site);
     return performance.now() - startMs;
@@ -37,18 +37,18 @@ export async function benchRebuild(options: StartOptions): Promise<string> {
   return timesOutcome(rows, options, []).text;
 }
 
-function atOnce(site: Site): Promise<unknown> {
+function atOnce(site: RebuildSite): Promise<unknown> {
   return Promise.all([1, 2, 3].map((server) => restore(site, server, `--first-server=${addressOf(1)}`)));
 }
 
-async function withJoins(site: Site, turns: readonly (readonly number[])[]): Promise<void> {
+async function withJoins(site: RebuildSite, turns: readonly (readonly number[])[]): Promise<void> {
   await restore(site, 1);
   const token = await site.run(1, "token", "create", "--role=server");
   for (const servers of turns)
     await Promise.all(servers.map((server) => site.start(server, `--join=${addressOf(1)}`, `--token=${token}`)));
 }
 
-async function restore(site: Site, server: number, ...flags: string[]): Promise<void> {
+async function restore(site: RebuildSite, server: number, ...flags: string[]): Promise<void> {
   const identity = [`--name=s${server}`, `--advertise-address=${addressOf(server)}`];
   await site.run(server, "snapshot", "restore", "../backup", "--key-file=../key", ...identity, ...flags);
   await site.start(server);
@@ -57,7 +57,7 @@ async function restore(site: Site, server: number, ...flags: string[]): Promise<
 /** A bundle with ConfigMaps of 1 KiB. */
 async function saveBackup(program: string, folder: string, objects: number): Promise<void> {
   const cwd = await mkdtemp(join(folder, "site-"));
-  await using site = new Site(program, cwd);
+  await using site = new RebuildSite(program, cwd);
   await site.start(1, "--cluster-init");
   const client = await connectWith(join(cwd, "s1/kubeconfig"), "bench", { requestTimeoutMs: timeoutMs, platform });
   const write = async (first: number): Promise<void> => {
@@ -74,7 +74,7 @@ async function saveBackup(program: string, folder: string, objects: number): Pro
   await site.run(1, "snapshot", "save", "../backup", "--bundle", "--key-file=../key");
 }
 
-class Site implements AsyncDisposable {
+class RebuildSite implements AsyncDisposable {
   readonly #program: string;
   readonly #folder: string;
   readonly #running = new Map<number, BackgroundProgram>();

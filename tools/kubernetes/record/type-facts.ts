@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { Definitions, TypeFacts } from "../../generate/facts.ts";
 import { buildDependency, kubernetesProgram } from "../../test/programs/go-dependency.ts";

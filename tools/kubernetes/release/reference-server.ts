@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 import { callApi, createPki } from "../../../test/recovery/real-kubernetes.ts";
 import { startProgram } from "../../../test/support/command.ts";
 import { until } from "../../../test/support/until.ts";

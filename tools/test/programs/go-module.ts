@@ -1,7 +1,7 @@
 // Builds the program of a Go module. `go install` rejects every module that has `replace` directives.
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { GoProgram } from "./pins.ts";
 

@@ -9,7 +9,7 @@ import {
   type ResourceMetricSource,
 } from "@triarch/apimachinery";
 import { messageOf, parseDurationMs } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import {
   milliOf,
   proposeFromPods,

@@ -1,6 +1,6 @@
 // The status and events of one evaluation of an autoscaler, in Kubernetes' words.
 import type { HorizontalPodAutoscaler, HorizontalPodAutoscalerStatus } from "@triarch/apimachinery";
-import type { EventRecorder } from "@triarch/client/internal";
+import type { EventRecorder } from "@triarch/client";
 import { compact, stableJson, type Now, type PlannedEvent } from "@triarch/reconcile";
 import { referenceTo } from "../controller.ts";
 

@@ -16,7 +16,7 @@ import {
   type Volume,
   type VolumeAttachment,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { isFenced } from "@triarch/failover";
 import {
   byCreation,

@@ -8,8 +8,7 @@ import {
   type Scale,
 } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { extendSeries, limitScaling, milliOf, nameOf, stableJson, type ScalingSeries } from "@triarch/reconcile";
 import { readMetric, type MetricReading, type MetricScope } from "../autoscaler/metrics.ts";
 import { Report } from "../autoscaler/report.ts";

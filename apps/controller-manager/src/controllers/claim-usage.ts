@@ -1,7 +1,6 @@
 // Maintains the `Unused` condition of bound claims. Its transition time tells since when no pod has needed the claim.
 import type { PersistentVolumeClaim, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { claimNamesOf, planClaimUsage } from "@triarch/reconcile";
 import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

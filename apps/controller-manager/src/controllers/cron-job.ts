@@ -1,7 +1,7 @@
 import { CronError, parseCronSchedule } from "@triarch/api";
 import type { CronJob, Job } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import {
   dueTimes,
   isBeingDeleted,

@@ -1,13 +1,11 @@
-import type { ControllerRevision, DaemonSet, Node, Pod } from "@triarch/apimachinery";
+import { isReady, type ControllerRevision, type DaemonSet, type Node, type Pod } from "@triarch/apimachinery";
 import { nextBackoffMs } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   controllerOf,
   daemonPlacement,
   daemonPod,
   isBeingDeleted,
-  isReady,
   nameOf,
   planDaemonSet,
   revisionLabel,

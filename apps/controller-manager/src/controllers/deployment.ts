@@ -1,7 +1,6 @@
 import type { Deployment, ReplicaSet } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { nameOf, planDeployment, revisionAnnotation, type DeploymentAction } from "@triarch/reconcile";
 import { nowOf, type Controller, type ControllerContext } from "../controller.ts";
 import { hasCode, isNamespaceTerminating } from "../toolkit/errors.ts";

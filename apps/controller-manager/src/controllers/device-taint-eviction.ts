@@ -1,7 +1,7 @@
 // Deletes the pods whose devices have a NoExecute taint, and reports the progress on each DeviceTaintRule.
 // A key of the queue is a pod's `namespace/name` or a rule's name.
 import type { DeviceTaintRule, Pod, ResourceSlice } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   type Claim,
   currentSlices,
@@ -10,7 +10,6 @@ import {
   poolId,
   ruleSelects,
 } from "@triarch/device-allocation";
-import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   type DeviceEviction,
   deviceEvictions,

@@ -1,7 +1,6 @@
 // Maintains the status of PodDisruptionBudgets, which the API server uses to allow or reject evictions.
 import type { LabelSelector, Pod, PodDisruptionBudget } from "@triarch/apimachinery";
-import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
-import { objectKey, type Lister } from "@triarch/informer/internal";
+import { type Lister, objectKey, type ResourceRef, resourceRefs } from "@triarch/client";
 import {
   needsControllerReplicas,
   controllerOf,

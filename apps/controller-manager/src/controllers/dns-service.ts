@@ -1,7 +1,6 @@
 // The Service kube-system/kube-dns, in which charts look up the DNS address. It also reserves that address.
 import type { Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 
 const key = "kube-system/kube-dns";

@@ -1,6 +1,5 @@
 import type { Endpoints, EndpointSlice, Service } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { ApiError, objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   managedByLabel,
   mirroredSlices,

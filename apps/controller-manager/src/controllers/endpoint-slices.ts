@@ -1,15 +1,16 @@
 import type { EndpointSlice, Node, Pod, Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
+  type EndpointSlicePlan,
   managedByLabel,
   managedByValue,
   managedSlices,
   planEndpointSlices,
   serviceNameLabel,
+  TooManyPortsError,
   withTriggerTime,
 } from "@triarch/reconcile";
-import { nodeIndex, queueController, type Controller, type ControllerContext } from "../controller.ts";
+import { nodeIndex, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { ForeignChanges } from "../foreign-changes.ts";
 import { indexSlices, watchServicePods } from "../service-pods.ts";
 import { WrittenVersions } from "../written-versions.ts";
@@ -20,6 +21,7 @@ export function endpointSliceController(context: ControllerContext): Controller 
   const pods = informers.get<Pod>(resourceRefs.pods);
   const nodes = informers.get<Node>(resourceRefs.nodes);
   const slices = informers.get<EndpointSlice>(resourceRefs.endpointSlices);
+  const recorder = context.recorder("endpoint-slice-controller");
   const slicesOf = indexSlices(context);
   const written = new WrittenVersions(slices);
 
@@ -32,7 +34,7 @@ export function endpointSliceController(context: ControllerContext): Controller 
     const waitMs = written.waitMs(key);
     if (waitMs !== undefined) return waitMs;
     const present = managedSlices(service, slicesOf(key));
-    const plan = planEndpointSlices(service, selection.podsOf(service), nodes.lister, present);
+    const plan = planned(service, present);
     const wrote = (slice: EndpointSlice): void => {
       written.remember(key, slice);
       foreign.wrote(slice);
@@ -44,6 +46,16 @@ export function endpointSliceController(context: ControllerContext): Controller 
     for (const slice of plan.remove) {
       foreign.removes(slice);
       await client.delete(resourceRefs.endpointSlices, splitKey(objectKey(slice)));
+    }
+  }
+
+  function planned(service: Service, present: readonly EndpointSlice[]): EndpointSlicePlan {
+    try {
+      return planEndpointSlices(service, selection.podsOf(service), nodes.lister, present);
+    } catch (error) {
+      if (error instanceof TooManyPortsError)
+        recorder.event(referenceTo(service, "v1", "Service"), "Warning", error.code, error.message);
+      throw error;
     }
   }
 

@@ -1,6 +1,5 @@
 import type { Endpoints, Service } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { ApiError, objectKey, resourceRefs, splitKey } from "@triarch/client";
 import { planEndpoints } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { watchServicePods } from "../service-pods.ts";

@@ -1,7 +1,6 @@
 import type { PersistentVolumeClaim, Pod, Volume } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { controllerOf, controllerReference, isBeingDeleted, nameOf, uidOf } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { hasCode } from "../toolkit/errors.ts";

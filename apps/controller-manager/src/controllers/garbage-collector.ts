@@ -2,8 +2,7 @@
 // graph only selects candidates; each decision uses a fresh read of the candidate and of its owners.
 import type { OwnerReference } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { apiVersionOf, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import type { InformerEvent } from "@triarch/informer/internal";
+import { apiVersionOf, type InformerEvent, type KubeObject, type ResourceRef } from "@triarch/client";
 import { deletionPhase, OwnerGraph, planGarbage, timeMs, type GraphNode, type OwnerState } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { discoverResources, resourceName } from "../discovery.ts";

@@ -1,7 +1,6 @@
 // The Job controller, and the two loops that clean up after it.
 import type { CronJob, Job, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   controllerOf,
   finishedCondition,

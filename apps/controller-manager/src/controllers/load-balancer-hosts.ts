@@ -4,6 +4,7 @@ import {
   enableLbLabel,
   isBalancerNode,
   isBehindRouter,
+  isReady,
   lbPoolLabel,
   portKey,
   selectsBalancerNodes,
@@ -14,8 +15,7 @@ import {
   type Pod,
   type Service,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { namespaceIndex, objectKey } from "@triarch/informer/internal";
+import { namespaceIndex, objectKey, resourceRefs } from "@triarch/client";
 import type { HostAddresses } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 
@@ -105,10 +105,6 @@ function publishedIps({ metadata, status }: Node): string[] {
   const external = ofType("ExternalIP");
   // A node reports its own addresses, and must not crowd out the others.
   return (external.length > 0 ? external : ofType("InternalIP")).slice(0, 2);
-}
-
-function isReady(node: Node): boolean {
-  return node.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
 }
 
 function nodePortsOf(service: Service): [string, string][] {

@@ -1,6 +1,5 @@
 import { isOnHostAddresses, type Node, type Service } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { ingressIps, planLoadBalancer, type LoadBalancerPlan } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { hostAddressReader } from "./load-balancer-hosts.ts";

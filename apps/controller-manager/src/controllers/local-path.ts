@@ -1,6 +1,5 @@
 import type { Deployment, Node, PersistentVolume, PersistentVolumeClaim, StorageClass } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   folderObstacle,
   hasReclaimed,

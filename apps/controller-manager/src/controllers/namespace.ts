@@ -2,7 +2,7 @@
 // the controller removes the namespace's finalizer, which deletes the namespace.
 import type { Namespace, Pod } from "@triarch/apimachinery";
 import { backoffDelayMs, messageOf } from "@triarch/base";
-import { ApiError, resourcePath, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, resourcePath, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import {
   namespaceConditions,
   namespaceFinalizer,

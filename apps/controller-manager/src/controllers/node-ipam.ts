@@ -1,6 +1,5 @@
 import { formatIp, parseIpRange, type IpRange, type Node, type Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { freeSubnet, podRangesOf, strandedAddresses } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { podRanges } from "../network-flags.ts";

@@ -1,11 +1,10 @@
-import type { Lease, Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { isReady, type Lease, type Node, type Pod } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
 import { isFencedInPlace, isMinority } from "@triarch/failover";
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import {
   defaultEvictionLimits,
   isOutOfService,
-  isReady,
   legacyLabels,
   zoneEvictionRate,
   zoneOf,

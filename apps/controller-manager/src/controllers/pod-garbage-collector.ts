@@ -1,6 +1,5 @@
 import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { ApiError, objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   disruptionConditions,
   hasEnded,

@@ -9,7 +9,7 @@ import {
   type VersionedResource,
 } from "@triarch/api";
 import type { CustomResourceDefinition, JsonObject, ValidatingAdmissionPolicy } from "@triarch/apimachinery";
-import { ApiError, apiVersionOf, resourceRefs } from "@triarch/client/internal";
+import { ApiError, apiVersionOf, resourceRefs } from "@triarch/client";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 
 const fieldManager = "validatingadmissionpolicy-status-controller";

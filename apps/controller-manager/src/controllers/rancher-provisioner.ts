@@ -1,6 +1,6 @@
 // Finds an installation of Rancher's local-path-provisioner, whose claims ours must leave alone.
 import type { ClusterRoleBinding, Container, Deployment } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { rancherProvisioner } from "@triarch/reconcile";
 
 export const bindingRef = {

@@ -1,7 +1,7 @@
 // ReplicaSets and ReplicationControllers, which differ only in the form of their selector and status.
 import type { Pod, ReplicaSet, ReplicaSetStatus, ReplicationController } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { planReplicaSet, podFromTemplate, type Now } from "@triarch/reconcile";
 import { nowOf, type Controller, type ControllerContext } from "../controller.ts";
 import type { OwnerControl } from "../toolkit/owner-control.ts";

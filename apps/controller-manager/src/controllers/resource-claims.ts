@@ -1,7 +1,7 @@
 // The two loops of ResourceClaims: one gives a pod its claims, and one frees a claim that its pods have left.
 import type { Pod, ResourceClaimTemplate } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   type Claim,
   claimFinalizer,
@@ -10,7 +10,6 @@ import {
   podClaimKeys,
   podConsumer,
 } from "@triarch/device-allocation";
-import { objectKey, splitKey } from "@triarch/informer/internal";
 import { isDoneWithClaims, planClaimRelease, planPodClaims, uidOf } from "@triarch/reconcile";
 import {
   type Controller,

@@ -3,8 +3,15 @@
 // for objects that were never stored.
 import { isQuotaOf, quotaUsage, resources } from "@triarch/api";
 import { parseTime, type DeviceClass, type JsonObject, type ResourceQuota } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { namespaceIndex, objectKey, type Informer, type InformerEvent } from "@triarch/informer/internal";
+import {
+  type Informer,
+  type InformerEvent,
+  type KubeObject,
+  namespaceIndex,
+  objectKey,
+  type ResourceRef,
+  resourceRefs,
+} from "@triarch/client";
 import { planQuota, stableJson } from "@triarch/reconcile";
 import { discoverResources, resourceName, type ServedResource } from "../discovery.ts";
 import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
@@ -58,7 +65,7 @@ export function resourceQuotaController(context: ControllerContext): Controller 
     const objectsOf = (ref: ResourceRef): readonly KubeObject[] =>
       objects.get(ref)?.lister.byIndex(namespaceIndex, namespace) ?? [];
     const custom = customNames(quota);
-    const resourceOf = (name: string): string | undefined => classes.lister.get(name)?.spec.extendedResourceName;
+    const resourceOf = (name: string): string | undefined => classes.lister.get(name)?.spec?.extendedResourceName;
     const status = planQuota(quota, counted, objectsOf, nowOf(clock), await countCustom(namespace, custom), resourceOf);
     if (stableJson(status) !== stableJson(quota.status)) {
       // Conditional on the quota's resourceVersion, because the API server may have charged it meanwhile.

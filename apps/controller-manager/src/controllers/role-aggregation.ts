@@ -1,6 +1,6 @@
 // Writes the combined rules into aggregated ClusterRoles, so that users can see what they allow.
 import { type ClusterRole, labelSelectorMatcher, type PolicyRule } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { stableJson } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 

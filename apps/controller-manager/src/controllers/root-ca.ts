@@ -1,5 +1,5 @@
 import type { ConfigMap, Namespace } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { isBeingDeleted, planRootCa, rootCaName } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 

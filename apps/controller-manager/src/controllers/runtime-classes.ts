@@ -1,10 +1,9 @@
 // Creates a RuntimeClass for each handler that a node's runtime has, such as `nvidia`. A node only reports the name: the
 // class has that name and handler, and nothing else. No class is ever changed or deleted.
-import { dns1123Label, type Node, type RuntimeClass } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { discoveredClassLabel, dns1123Label, type Node, type RuntimeClass } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 
-const createdLabel = "triarch.dev/discovered";
 /** The default of Docker and containerd, which needs no class. */
 const defaultHandler = "runc";
 /** Further handlers get no class, so a node cannot fill the store. */
@@ -27,12 +26,14 @@ export function runtimeClassController(context: ControllerContext): Controller {
     if (classes.lister.get(name) !== undefined) return undefined;
     if (!nodes.lister.list().some((node) => handlersOf(node).includes(name))) return undefined;
     // The cache may lack the classes that were just created.
-    const created = await client.list<RuntimeClass>(resourceRefs.runtimeClasses, { labelSelector: createdLabel });
+    const created = await client.list<RuntimeClass>(resourceRefs.runtimeClasses, {
+      labelSelector: discoveredClassLabel,
+    });
     if (created.items.length >= createdClassesMax) {
       logger.warn({ handler: name }, `${createdClassesMax} RuntimeClasses were discovered already; create it yourself`);
       return undefined;
     }
-    const wanted: RuntimeClass = { metadata: { name, labels: { [createdLabel]: "true" } }, handler: name };
+    const wanted: RuntimeClass = { metadata: { name, labels: { [discoveredClassLabel]: "true" } }, handler: name };
     await client.create(resourceRefs.runtimeClasses, wanted);
     return undefined;
   }

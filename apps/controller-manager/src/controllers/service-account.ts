@@ -1,5 +1,5 @@
 import type { Namespace, ServiceAccount } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { ApiError, resourceRefs } from "@triarch/client";
 import { isBeingDeleted } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 

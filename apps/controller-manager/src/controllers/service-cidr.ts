@@ -1,6 +1,5 @@
 import type { Service, ServiceCIDR } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { isBeingDeleted, planServiceCidr } from "@triarch/reconcile";
 import { nowOf, queueController, type Controller, type ControllerContext } from "../controller.ts";
 

@@ -1,19 +1,24 @@
-import type { ControllerRevision, PersistentVolumeClaim, Pod, StatefulSet } from "@triarch/apimachinery";
+import {
+  isReady,
+  type ControllerRevision,
+  type PersistentVolumeClaim,
+  type Pod,
+  type StatefulSet,
+} from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, type Lister } from "@triarch/informer/internal";
+import { type Lister, objectKey, resourceRefs } from "@triarch/client";
 import {
   controllerOf,
   identityLabels,
   isBeingDeleted,
   isCondemned,
-  isReady,
   nameOf,
   ordinalOf,
   planClaimOwners,
   planStatefulSet,
   revisionLabel,
   statefulClaims,
+  withSelectorLabels,
 } from "@triarch/reconcile";
 import type { Controller, ControllerContext } from "../controller.ts";
 import { settleAll } from "../toolkit/errors.ts";
@@ -98,7 +103,8 @@ function isOwnedByPod(claim: PersistentVolumeClaim, pod: Pod): boolean {
   return owner?.kind === "Pod" && owner.name === nameOf(pod);
 }
 
-async function createClaim({ set, control }: Round, pod: Pod, claim: PersistentVolumeClaim): Promise<void> {
+async function createClaim({ set, control }: Round, pod: Pod, wanted: PersistentVolumeClaim): Promise<void> {
+  const claim = withSelectorLabels(set, wanted);
   const ownerReferences = planClaimOwners(set, pod, claim) ?? claim.metadata?.ownerReferences ?? [];
   await control.create(claimRef, { ...claim, metadata: { ...claim.metadata, ownerReferences } });
   control.event(

@@ -1,8 +1,7 @@
 // Three controllers that keep a finalizer on an object while it is in use: claims used by pods, volumes used by claims,
 // and VolumeAttributesClasses used by claims or volumes.
 import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { ApiError, type KubeObject, objectKey, type ResourceRef, resourceRefs } from "@triarch/client";
 import {
   attributesClassesOf,
   attributesClassFinalizer,

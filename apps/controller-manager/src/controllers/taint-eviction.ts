@@ -1,7 +1,6 @@
 import type { Node, Pod } from "@triarch/apimachinery";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
+import { ApiError, objectKey, resourceRefs, splitKey } from "@triarch/client";
 import { isFencedInPlace } from "@triarch/failover";
-import { objectKey, splitKey } from "@triarch/informer/internal";
 import {
   disruptionConditions,
   nodeReadiness,

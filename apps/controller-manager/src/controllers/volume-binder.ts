@@ -1,6 +1,5 @@
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from "@triarch/apimachinery";
-import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, type ResourceRef, resourceRefs, splitKey } from "@triarch/client";
 import { planClaim, planVolume, stableJson, storageClassOf, uidOf, type BindingPlan } from "@triarch/reconcile";
 import { queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

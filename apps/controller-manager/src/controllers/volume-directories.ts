@@ -10,8 +10,7 @@ import {
   type PersistentVolume,
   type Pod,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import { claimNamesOf, hasEnded, isBeingDeleted, nameOf, planDirectory, uidOf } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

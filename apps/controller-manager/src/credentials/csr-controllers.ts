@@ -1,7 +1,7 @@
 // Approves, signs and deletes CertificateSigningRequests.
 import type { CertificateSigningRequest as Csr, SubjectAccessReview } from "@triarch/apimachinery";
-import type { KubeClient, ResourceRef } from "@triarch/client/internal";
-import { dayMs, parseCsr, signApprovedCsr } from "@triarch/pki/internal";
+import type { KubeClient, ResourceRef } from "@triarch/client";
+import { dayMs, parseCsr, signApprovedCsr } from "@triarch/pki";
 import { type Controller, type ControllerContext, queueController } from "../controller.ts";
 import { csrDeleteAtMs, csrPhase, nodeClientSigner, signerPurposes, signerViolation } from "./csr-policy.ts";
 import { readSigningCa } from "./options.ts";

@@ -1,6 +1,6 @@
 // What Kubernetes' built-in signers accept, and how long a CertificateSigningRequest is kept.
 import type { CertificateSigningRequest as Csr } from "@triarch/apimachinery";
-import { certificateExpiryMs, type CsrInfo } from "@triarch/pki/internal";
+import { certificateExpiryMs, type CsrInfo } from "@triarch/pki";
 
 const clientSigner = "kubernetes.io/kube-apiserver-client";
 /** The signer of kubelet client certificates, the only ones that are approved automatically. */

@@ -1,7 +1,7 @@
 // The flags of the certificate and token controllers. Key files are read on each use, so rotation needs no restart.
-import { signingKey } from "@triarch/auth/internal";
+import { signingKey } from "@triarch/auth";
 import { parseDurationMs } from "@triarch/base";
-import { isMatchingPair, type KeyPair, readKeyPair } from "@triarch/pki/internal";
+import { isMatchingPair, type KeyPair, readKeyPair } from "@triarch/pki";
 import { type Command, InvalidArgumentError } from "commander";
 import type { Platform } from "@triarch/platform";
 

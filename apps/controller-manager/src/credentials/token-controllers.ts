@@ -1,9 +1,8 @@
 // Fills in service account token Secrets and deletes expired bootstrap tokens. Each watches only its own type of Secret.
 import type { Secret, ServiceAccount } from "@triarch/apimachinery";
-import { bootstrapSecretType, bootstrapTokenExpiryMs, signSecretToken } from "@triarch/auth/internal";
-import { ApiError, resourceRefs } from "@triarch/client/internal";
-import { createInformer, namespaceIndex } from "@triarch/informer/internal";
-import { dayMs } from "@triarch/pki/internal";
+import { bootstrapSecretType, bootstrapTokenExpiryMs, signSecretToken } from "@triarch/auth";
+import { ApiError, createInformer, namespaceIndex, resourceRefs } from "@triarch/client";
+import { dayMs } from "@triarch/pki";
 import { type Controller, type ControllerContext, queueController, referenceTo } from "../controller.ts";
 import { limitNamespaceEvents } from "../toolkit/event-limit.ts";
 

@@ -2,8 +2,7 @@
 // resource during an upgrade from Kubernetes 1.36, or after its roll-back.
 import { hash, X509Certificate } from "node:crypto";
 import { type ClusterTrustBundle, decodePem, encodePem, parseTime } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { type Controller, type ControllerContext, queueController } from "../controller.ts";
 import { hasCode } from "../toolkit/errors.ts";
 

@@ -1,7 +1,7 @@
 // Reaches the verdict on a guard that has gone silent, and stores it in that guard's Lease. The write is conditional, so a
 // guard that returns first prevents it.
 import { guardNamespace, rosterName, type ConfigMap, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { type Lister, resourceRefs } from "@triarch/client";
 import {
   expiryMsOf,
   guardLabel,
@@ -14,7 +14,6 @@ import {
   type Verdict,
   type VerdictPlan,
 } from "@triarch/failover";
-import type { Lister } from "@triarch/informer/internal";
 import { nameOf } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

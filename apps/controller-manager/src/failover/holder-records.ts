@@ -1,6 +1,6 @@
 // The holder records as the controllers see them, and their release (ADR 23).
 import { guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import {
   holderLease,
   holderLeaseKey,

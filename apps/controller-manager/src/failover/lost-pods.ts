@@ -1,6 +1,6 @@
 // The pods of a lost machine, and the two ways in which they leave it.
 import { tolerates, type Node, type PersistentVolume, type Pod, type PodSpec } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { type KubeObject, type Lister, objectKey, type ResourceRef, resourceRefs, splitKey } from "@triarch/client";
 import {
   claimKey,
   claimsOf,
@@ -13,7 +13,6 @@ import {
   disruptionReason,
   isTakenAway,
 } from "@triarch/failover";
-import { objectKey, splitKey, type Lister } from "@triarch/informer/internal";
 import { controllerOf, disruptionConditions, hasEnded, nameOf } from "@triarch/reconcile";
 import { canRunElsewhere, isPinnedByName } from "@triarch/scheduling";
 import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";

@@ -1,6 +1,6 @@
 // Releases what a machine holds when the operator has stated that it is off (ADR 23).
 import type { Lease, Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { holderRecordOf, isDeclaredOff, isOfNode, type HolderRecord } from "@triarch/failover";
 import { isOutOfService, nameOf } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";

@@ -1,8 +1,7 @@
 // Moves the pods of a lost machine, and says what cannot move (ADR 23).
-import type { Lease, Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { isReady, type Lease, type Node, type Pod } from "@triarch/apimachinery";
+import { objectKey, resourceRefs } from "@triarch/client";
 import {
-  conditionOf,
   failoverCondition,
   holderRecordOf,
   isFencedInPlace,
@@ -14,7 +13,6 @@ import {
   type HeldPod,
   type Outcome,
 } from "@triarch/failover";
-import { objectKey } from "@triarch/informer/internal";
 import {
   isBeingDeleted,
   nameOf,
@@ -186,16 +184,13 @@ export function nodeFailoverController(context: ControllerContext): Controller {
   return controller;
 }
 
-/** A node of 0.4.0 ignores the annotation. Any pod can get it after the loss, and only some would be listed as kept. */
+/** Any pod can get the annotation after the loss, and only some would be listed as kept. */
 function isCovered(pod: Pod, commitment: Commitment | undefined): boolean {
   if (commitment === undefined || commitment.kept.includes(pod.metadata?.uid ?? "")) return false;
   if (!isFencedInPlace(pod)) return true;
   const isListed = commitment.fenced?.includes(pod.metadata?.uid ?? "") === true;
+  // A verdict that is stored for a guard of 0.4.0 has no id, and that guard ignored the annotation.
   return isListed || (commitment.id !== undefined && mayBecomeFenced(pod));
-}
-
-function isReady(pod: Pod): boolean {
-  return conditionOf(pod, "Ready")?.status === "True";
 }
 
 function stageOf(

@@ -1,10 +1,9 @@
 // For how long nothing of a node has been heard: not its kubelet, its guard or its kernel.
 import { isIP } from "node:net";
 import { hostAddresses, guardLeaseName, guardNamespace, parseTime, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs, type ObjectKey } from "@triarch/client/internal";
+import { type Lister, type ObjectKey, objectKey, resourceRefs } from "@triarch/client";
 import { guardRecordOf, guardTiming, isMinority } from "@triarch/failover";
-import { objectKey, type Lister } from "@triarch/informer/internal";
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import { nameOf, nodeReadiness } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";

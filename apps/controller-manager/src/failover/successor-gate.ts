@@ -2,9 +2,8 @@
 // node with a pod of that claim has shown, since the new pod was bound, that it could confirm that pod's end. Otherwise the
 // wait ends with that pod: through a proof, the out-of-service taint, the deletion of its Node or a forced deletion.
 import { clearedCondition, type Lease, type Node, type Pod, type PodCondition } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import { challengeCondition, claimsOf, conditionOf, guardRecordOf, hasStarted, isCleared } from "@triarch/failover";
-import { objectKey, splitKey } from "@triarch/informer/internal";
 import { hasEnded, isBeingDeleted, nameOf, nodeReadiness, uidOf } from "@triarch/reconcile";
 import { nowOf, queueController, referenceTo, type Controller, type ControllerContext } from "../controller.ts";
 import { LostPods } from "./lost-pods.ts";
@@ -87,8 +86,8 @@ export function successorGateController(context: ControllerContext): Controller 
   }
 
   function hasResponse(node: string, { podKey, nonce, renewTime }: Challenge): boolean {
-    // A kubelet of 0.4.0 or of another project knows no challenges, so its next heartbeat stands in.
-    if (guardRecordOf(leases.get(keyText(guardKey(node))))?.released === undefined)
+    // A kubelet without a guard, such as that of another project, responds to no challenge, so its next heartbeat stands in.
+    if (guardRecordOf(leases.get(keyText(guardKey(node)))) === undefined)
       return renewTime === undefined || renewTime !== renewTimeOf(node);
     const { status, message } = conditionOf(pods.lister.get(podKey) ?? {}, challengeCondition) ?? {};
     return status === "True" && message === nonce;

@@ -1,8 +1,7 @@
 // Keeps the list of running guards, which every guard watches in place of all the others' Leases.
 import { guardNamespace, rosterName, type ConfigMap, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { namespaceIndex, objectKey, resourceRefs } from "@triarch/client";
 import { guardRecordOf, planRoster, rosterOf, withRoster } from "@triarch/failover";
-import { namespaceIndex, objectKey } from "@triarch/informer/internal";
 import { nameOf } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { addressOf } from "./node-silence.ts";

@@ -3,7 +3,7 @@
 // one starts from the first key, and skips the objects that were written after the checkpoint.
 import type { CustomResourceDefinition, StorageVersionMigration } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs, type ResourceRef } from "@triarch/client/internal";
+import { resourceRefs, type ResourceRef } from "@triarch/client";
 import {
   finishedMigrationStatus,
   isMigrationRunning,

@@ -1,6 +1,6 @@
 // Rewrites the objects of one resource, a page at a time. An empty patch changes nothing that a client sees, but the
 // API server stores the object again if its row has another version or encryption key than a write would have now.
-import { ApiError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { hasCode } from "../toolkit/errors.ts";
 

@@ -1,6 +1,6 @@
 // Controllers that need `@triarch/api` are loaded when their first object appears. Many clusters never have one.
 import { addAbortListener } from "node:events";
-import type { ResourceRef } from "@triarch/client/internal";
+import type { ResourceRef } from "@triarch/client";
 import type { ControllerFactory } from "../controller.ts";
 
 /** @param refs the resource that triggers loading, then every other shared informer that the controller uses */

@@ -1,5 +1,5 @@
 // Classifies the errors of API requests.
-import { ApiError, TransportError } from "@triarch/client/internal";
+import { ApiError, TransportError } from "@triarch/client";
 
 /** Whether the API server responded with one of these HTTP codes. */
 export function hasCode(error: unknown, ...codes: readonly number[]): boolean {

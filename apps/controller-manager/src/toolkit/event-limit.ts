@@ -1,7 +1,7 @@
 // Limits the events about one object, at client-go's rate. Scaling to 3,000 pods would otherwise write 3,000 events.
 import type { ObjectReference } from "@triarch/apimachinery";
-import type { Clock } from "@triarch/base";
-import type { EventRecorder } from "@triarch/client/internal";
+import { BoundedMap, type Clock } from "@triarch/base";
+import type { EventRecorder } from "@triarch/client";
 
 const burst = 25;
 const refillMs = 300_000;
@@ -26,7 +26,7 @@ function limit(
   scopeOf: (about: ObjectReference) => string | undefined,
 ): EventRecorder {
   /** The time at which each bucket is full again. */
-  const buckets = new Map<string, number>();
+  const buckets = new BoundedMap<string, number>(bucketsMax);
   return {
     get dropped() {
       return recorder.dropped;
@@ -36,9 +36,7 @@ function limit(
       const [key, nowMs] = [`${scopeOf(about)}/${reason}`, clock.monotonicMs()];
       const fullAtMs = Math.max(nowMs, buckets.get(key) ?? nowMs) + intervalMs;
       if (fullAtMs - nowMs > burst * intervalMs) return;
-      buckets.delete(key);
-      buckets.set(key, fullAtMs);
-      if (buckets.size > bucketsMax) buckets.delete(buckets.keys().next().value ?? key);
+      buckets.setNewest(key, fullAtMs);
       recorder.event(about, type, reason, message);
     },
   };

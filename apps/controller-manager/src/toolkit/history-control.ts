@@ -1,7 +1,6 @@
 // Stores and prunes the ControllerRevisions of a DaemonSet or StatefulSet.
 import type { ControllerRevision } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs } from "@triarch/client";
 import { expiredRevisions, isBeingDeleted, planRevision, type Revisioned } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { StaleOwner, type OwnerControl } from "./owner-control.ts";

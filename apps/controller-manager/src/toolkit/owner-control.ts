@@ -1,7 +1,13 @@
 // What a reconcile does on behalf of one owner: claim, create, patch and delete dependents, write status, record events.
 import { labelSelectorMatcher, type LabelSelector } from "@triarch/apimachinery";
-import { apiVersionOf, type EventRecorder, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import {
+  apiVersionOf,
+  type EventRecorder,
+  type KubeObject,
+  objectKey,
+  type ResourceRef,
+  splitKey,
+} from "@triarch/client";
 import { controllerReference, isBeingDeleted, stableJson, uidOf, type PlannedEvent } from "@triarch/reconcile";
 import { controllerIndex, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "./errors.ts";

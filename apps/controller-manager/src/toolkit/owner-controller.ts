@@ -1,7 +1,6 @@
 // The loop of every workload controller: route events to the owner's key, wait for the write barrier, reconcile.
 import type { LabelSelector } from "@triarch/apimachinery";
-import type { KubeObject, ResourceRef } from "@triarch/client/internal";
-import { objectKey, type InformerEvent } from "@triarch/informer/internal";
+import { type InformerEvent, type KubeObject, objectKey, type ResourceRef } from "@triarch/client";
 import { controllerOf } from "@triarch/reconcile";
 import { controllerIndex, queueController, type ControllerContext } from "../controller.ts";
 import { OwnerControl, StaleOwner, type Owner } from "./owner-control.ts";

@@ -1,7 +1,7 @@
 // Creates and deletes pods in batches, with the events that Kubernetes records.
 import type { Pod } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { nameOf } from "@triarch/reconcile";
 import { isNamespaceTerminating, settleAll } from "./errors.ts";
 import type { OwnerControl } from "./owner-control.ts";

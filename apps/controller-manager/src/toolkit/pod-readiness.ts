@@ -1,6 +1,5 @@
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { objectKey, splitKey } from "@triarch/informer/internal";
+import { objectKey, resourceRefs, splitKey } from "@triarch/client";
 import { notReadyConditions } from "@triarch/reconcile";
 import { nowOf, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "./errors.ts";

@@ -1,7 +1,7 @@
 // The scale subresource of any kind, built-in or custom.
 import { parseUntrustedJson } from "@triarch/base";
 import type { CrossVersionObjectReference, Scale, Status } from "@triarch/apimachinery";
-import { ApiError, resourcePath, type KubeClient, type ResourceRef } from "@triarch/client/internal";
+import { ApiError, resourcePath, type KubeClient, type ResourceRef } from "@triarch/client";
 import type { ControllerContext } from "../controller.ts";
 import { discoverResources, type ServedResource } from "../discovery.ts";
 

@@ -1,14 +1,15 @@
 // One informer per resource for all controllers, and the indexes that keep a reconcile from scanning a namespace.
 import { setMaxListeners } from "node:events";
-import { labelSelectorMatcher, type LabelSelector, type Pod } from "@triarch/apimachinery";
-import type { KubeObject, ResourceRef } from "@triarch/client/internal";
+import { labelSelectorMatcher, selectorCache, type LabelSelector, type Pod } from "@triarch/apimachinery";
 import {
   createInformer,
   type IndexFunction,
   type InformerOptions,
+  type KubeObject,
+  type ResourceRef,
   type SharedInformer,
   type StandbyCache,
-} from "@triarch/informer/internal";
+} from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { controllerOf } from "@triarch/reconcile";
 import { keyOf, withoutManagedFields, type StandbyCaches } from "./standby-caches.ts";
@@ -97,11 +98,12 @@ export class SharedInformers {
     const lookup = this.index<T>(ref, "selecting", (object) =>
       labelKeys(object.metadata?.namespace, selectorOf(object)?.matchLabels).slice(-1),
     );
+    const matcherOf = selectorCache(selectorOf);
     return (target) =>
       labelIndexes
         .labels(target)
         .flatMap(lookup)
-        .filter((object) => labelSelectorMatcher(selectorOf(object)).matches(target.metadata?.labels));
+        .filter((object) => matcherOf(object).matches(target.metadata?.labels));
   }
 
   /** Runs `build`. After `start`, `synced` waits for only those informers that `build` requested. */

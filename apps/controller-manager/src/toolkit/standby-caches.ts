@@ -1,8 +1,7 @@
 // The shared informers' objects that the next leader keeps while it is a standby. A standby loads this file, so it is small.
 import type { Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { StandbyCache } from "@triarch/informer/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { type KubeClient, type KubeObject, type ResourceRef, resourceRefs, StandbyCache } from "@triarch/client";
+import type { Logger } from "@triarch/telemetry";
 
 /** Those that grow with the cluster. Leases all change within seconds, so their list is cheaper than their changes. */
 const keptResources: readonly ResourceRef[] = [

@@ -1,8 +1,7 @@
 // Read-your-writes for a controller. A plan made from a cache that lacks the previous plan's writes would repeat them,
 // so the next reconcile waits until the caches have reached the revisions of those writes.
 import { labelMapMatcher } from "@triarch/apimachinery";
-import type { KubeObject, ResourceRef } from "@triarch/client/internal";
-import { objectKey } from "@triarch/informer/internal";
+import { type KubeObject, objectKey, type ResourceRef } from "@triarch/client";
 import { isBeingDeleted, uidOf } from "@triarch/reconcile";
 import type { ControllerContext } from "../controller.ts";
 import { hasCode, ignore, isUnknownOutcome } from "./errors.ts";

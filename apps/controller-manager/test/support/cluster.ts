@@ -1,13 +1,13 @@
 // A real API server in this thread on a store in memory, all controllers on it, and a stand-in for scheduler and kubelets.
 import type { Node } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { memoryStore } from "@triarch/etcd-server/internal";
-import { adminToken, serveApi } from "@triarch/kube-apiserver/internal";
+import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { memoryStore } from "@triarch/etcd-server";
+import { adminToken, serveApi } from "@triarch/kube-apiserver";
 import { systemPlatform } from "@triarch/platform";
 import { nameOf, nodeReadiness } from "@triarch/reconcile";
-import { createLogger, Registry, silentLogger } from "@triarch/telemetry/internal";
-import type { FakeClock } from "@triarch/time";
+import { createLogger, Registry, silentLogger } from "@triarch/telemetry";
+import type { FakeClock } from "@triarch/test-support";
 import { createManager } from "../../src/manager.ts";
 import { SharedInformers, type ControllerOptions } from "../../src/controller.ts";
 import type { CredentialFlags } from "../../src/credentials/options.ts";
@@ -69,7 +69,7 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     clock: { ...systemClock, nowMs: () => clock.nowMs() },
   };
   const store = memoryStore({ clock: systemClock });
-  const master = await serveApi(platform, {
+  const server = await serveApi(platform, {
     store,
     listen: [{ host: "127.0.0.1", port: 0 }],
     tls: undefined,
@@ -82,7 +82,7 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
     logger: silentLogger,
     metrics: new Registry(),
   });
-  const [address] = master.addresses;
+  const [address] = server.addresses;
   if (address === undefined) throw new Error("the API server listens nowhere");
   const lackedRights: string[] = [];
   const logger = createLogger(
@@ -173,7 +173,7 @@ export async function startCluster(options: TestClusterOptions): Promise<TestClu
       stop.abort();
       await Promise.all([resign(), agentStopped]);
       await Promise.all([client.close(), managerClient.close()]);
-      await master.close();
+      await server.close();
       await store.close();
       if (lackedRights.length > 0)
         throw new Error(`controllers may not do what they have to: ${[...new Set(lackedRights)].join("")}`);

@@ -7,8 +7,8 @@ import {
   type KubeObject,
   type ResourceRef,
   type WatchOptions,
-} from "@triarch/client/internal";
-import type { FakeClock } from "@triarch/time";
+} from "@triarch/client";
+import type { FakeClock } from "@triarch/test-support";
 import { intercept } from "./intercept.ts";
 
 export class Faults {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { findKind } from "@triarch/api";
 import { assertDefined } from "@triarch/base";
-import type { KubeObject, ObjectKey, ResourceRef } from "@triarch/client/internal";
+import type { KubeObject, ObjectKey, ResourceRef } from "@triarch/client";
 
 export const namespace = "shop";
 

@@ -10,13 +10,7 @@ import {
   type Node,
   type Pod,
 } from "@triarch/apimachinery";
-import {
-  resourceRefs,
-  type KubeClient,
-  type KubeObject,
-  type ResourceRef,
-  type WatchOptions,
-} from "@triarch/client/internal";
+import { resourceRefs, type KubeClient, type KubeObject, type ResourceRef, type WatchOptions } from "@triarch/client";
 import { failoverCondition, rosterOf, withGuardRecord } from "@triarch/failover";
 import { hasEnded, isBeingDeleted, nameOf } from "@triarch/reconcile";
 import { addNode } from "./nodes.ts";
@@ -94,7 +88,7 @@ function labOf(cluster: VirtualCluster) {
   const { client, informers, time } = cluster;
   const runs = new Map<string, string>();
   const unguarded = new Set<string>();
-  /** Their guards are of 0.4.0. */
+  /** Their records lack the fields that a proof needs. */
   const outdated = new Set<string>();
   const renewals = new Map<string, number>();
   const apply = (lease: Lease) =>
@@ -119,7 +113,7 @@ function labOf(cluster: VirtualCluster) {
       const spec = { renewTime: microTimeText(time.nowMs()) };
       const roster = rosterOf(informers.get<ConfigMap>(configMaps).lister.get(`kube-system/${rosterName}`));
       const commitment = roster && {
-        ...(outdated.has(node) ? { rosterId: roster.id } : { id: node, rosterId: `${roster.id}/2` }),
+        ...(outdated.has(node) ? { rosterId: roster.id } : { id: node, rosterId: `${roster.id}/3` }),
         generation: roster.generation,
         witnessesNeeded: Math.ceil(roster.nodeCount / 2),
         leaseMs: 20_000,
@@ -134,6 +128,7 @@ function labOf(cluster: VirtualCluster) {
         port: 1,
         commitment,
         released: outdated.has(node) ? undefined : [],
+        ledgerAgeMs: 60_000,
       };
       await apply({ metadata: { namespace: "kube-node-lease", name: node }, spec });
       if (unguarded.has(node)) return;

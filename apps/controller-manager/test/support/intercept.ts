@@ -1,4 +1,4 @@
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 
 const methods = ["get", "list", "create", "update", "patch", "delete", "createSubresource", "raw"] as const;
 

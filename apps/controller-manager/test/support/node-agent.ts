@@ -4,12 +4,20 @@
 //   annotation sim/exit: CODE                       ended; "1,0" is by attempt, sim/exit-INDEX by completion index
 //   annotation sim/hold: "true"                     stays while it is being deleted
 import type { Node, Pod, PodCondition } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { createWorkQueue, namespaceIndex, objectKey, runWorkers, splitKey } from "@triarch/informer/internal";
+import {
+  ApiError,
+  createWorkQueue,
+  type KubeClient,
+  namespaceIndex,
+  objectKey,
+  resourceRefs,
+  runWorkers,
+  splitKey,
+} from "@triarch/client";
 import { systemClock, type Clock } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { controllerOf, hasEnded, targetNodeOf, uidOf } from "@triarch/reconcile";
-import type { FakeClock } from "@triarch/time";
+import type { FakeClock } from "@triarch/test-support";
 import { nodeIndex, nowOf, type SharedInformers } from "../../src/controller.ts";
 
 /** On virtual time, a pod takes longer to start than a scenario takes to send its next request. */

@@ -1,7 +1,7 @@
 // Simulated nodes: registration and status.
 import type { Node } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { nowOf } from "../../src/controller.ts";
 
 /** Registers a Ready node. */

@@ -21,7 +21,7 @@ import type {
   ReplicaSet,
   ResourceQuota,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
+import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
 import { controllerOf, stableJson } from "@triarch/reconcile";
 import type { SharedInformers } from "../../src/controller.ts";
 
@@ -32,11 +32,11 @@ export const kinds: Readonly<
 > = {
   deployments: {
     ref: resourceRefs.deployments,
-    facts: ({ spec, status }: Deployment) => ({ spec: pick(spec, ["replicas", "paused"]), status }),
+    facts: ({ spec, status }: Partial<Deployment>) => ({ spec: pick(spec, ["replicas", "paused"]), status }),
   },
   replicationcontrollers: { ref: resourceRefs.replicationControllers, facts: scaledFacts },
   statefulsets: { ref: resourceRefs.statefulSets, facts: scaledFacts },
-  daemonsets: { ref: resourceRefs.daemonSets, facts: ({ status }: DaemonSet) => ({ status }) },
+  daemonsets: { ref: resourceRefs.daemonSets, facts: ({ status }: Partial<DaemonSet>) => ({ status }) },
   controllerrevisions: {
     ref: resourceRefs.controllerRevisions,
     facts: (revision) => pick(revision as ControllerRevision, ["data", "revision"]),
@@ -116,7 +116,7 @@ export function preparePictures(informers: SharedInformers): void {
   informers.get(resourceRefs.events);
 }
 
-function replicaSetFacts(set: ReplicaSet): Facts {
+function replicaSetFacts(set: Partial<ReplicaSet>): Facts {
   const { replicas, minReadySeconds, selector, template } = set.spec ?? {};
   const owned = (set.metadata?.ownerReferences ?? []).length > 0;
   const { observedGeneration, ...status } = set.status ?? {};
@@ -133,7 +133,7 @@ function replicaSetFacts(set: ReplicaSet): Facts {
   };
 }
 
-function scaledFacts({ spec, status }: StatefulSet | ReplicationController): Facts {
+function scaledFacts({ spec, status }: Partial<StatefulSet> | ReplicationController): Facts {
   return { spec: { replicas: spec?.replicas }, status };
 }
 

@@ -7,8 +7,7 @@ import {
   type ObjectMeta,
   type Pod,
 } from "@triarch/apimachinery";
-import { resourcePath, resourceRefs, type KubeObject } from "@triarch/client/internal";
-import { namespaceIndex } from "@triarch/informer/internal";
+import { type KubeObject, namespaceIndex, resourcePath, resourceRefs } from "@triarch/client";
 import { nameOf, stableJson } from "@triarch/reconcile";
 import type { SharedInformers } from "../../src/controller.ts";
 import { rootCa } from "./cluster.ts";

@@ -1,5 +1,5 @@
 // Plays one recorded scenario. After each call, the namespace must come to match the recorded picture and stay that way.
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { stableJson } from "@triarch/reconcile";
 import { addNode, reportNode } from "./nodes.ts";
 import { Camera, normal, type Picture } from "./picture.ts";

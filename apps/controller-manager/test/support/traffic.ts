@@ -2,7 +2,7 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { systemPlatform, type Platform } from "@triarch/platform";
 import { intercept } from "./intercept.ts";
 

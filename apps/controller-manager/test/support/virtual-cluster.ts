@@ -1,6 +1,6 @@
 // A test cluster on a fake clock, which moves to the next timer whenever the cluster is idle. A minute of back-off takes
 // moments, and a slow machine cannot make a deadline expire early.
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 // Deferred controllers are loaded up front, because the clock does not wait for an import.
 import "../../src/controllers/cron-job.ts";
 import "../../src/controllers/policy-status.ts";

@@ -1,10 +1,9 @@
 // The rules of hostPorts. Pure. They use no chain of a Service, so they work before the API has responded, and they stay
 // in force after a roll-back to a release that leaves hostPorts to the portmap plugin.
-import { canonicalAddress } from "@triarch/apimachinery";
+import { canonicalAddress, isPort } from "@triarch/apimachinery";
 import type { HostPortPod } from "@triarch/cni";
 import type { IpFamily, Jump, Section } from "@triarch/iptables";
-import { containsAddress, familyOf, hostCidr } from "@triarch/service-rules";
-import { isPort } from "../cluster-state.ts";
+import { containsAddress, familyOf, hostCidr } from "@triarch/packet-rules";
 import { isPlainIp } from "../flags.ts";
 import { portmapChain } from "./portmap.ts";
 

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { HostPortPod } from "@triarch/cni";
 import type { RuleSet } from "@triarch/iptables";
-import type { UdpFrontend } from "@triarch/service-rules";
+import type { UdpFrontend } from "@triarch/packet-rules";
 import type { ProblemReporter } from "../problem-reporter.ts";
 import { podRules, screenPorts, sharedRules, type HostPort, type HostPortConfig } from "./host-port-rules.ts";
 

@@ -1,9 +1,8 @@
 // What this host's kernel shows about the pod network. It is read only after a probe has failed.
 import { tunnelName } from "@triarch/cni";
-import { hostNames, networkReader, runCommand } from "@triarch/machine/internal";
-import { policyChain } from "@triarch/network-policy";
+import { hostNames, networkReader, readCommand } from "@triarch/machine";
+import { containsAddress, familyOf, policyChain } from "@triarch/packet-rules";
 import type { Platform } from "@triarch/platform";
-import { containsAddress, familyOf } from "@triarch/service-rules";
 import type { ProxyFlags } from "../flags.ts";
 import { firstResponding, gatewayOf } from "./pod-knock.ts";
 import { reportedPodsMax, type PodReport, type RouteKind } from "./verdict.ts";
@@ -53,9 +52,13 @@ async function hasForeignInputChain(platform: Platform): Promise<boolean> {
 
 /** From the kernel, whose rules may lag behind the policies. */
 async function isolatedRanges(platform: Platform, cidr: string): Promise<string[]> {
-  const rules = await runCommand(familyOf(cidr) === "IPv4" ? "iptables" : "ip6tables", ["-w", "1", "-S", policyChain], {
-    platform,
-  });
+  const rules = await readCommand(
+    familyOf(cidr) === "IPv4" ? "iptables" : "ip6tables",
+    ["-w", "1", "-S", policyChain],
+    {
+      platform,
+    },
+  );
   return [...rules.matchAll(/(?<!!) -d (\S+)/g)].map(([, range = ""]) => range);
 }
 

@@ -1,7 +1,7 @@
 // Probes of pods. They go to ports that a pod has no reason to open, so its kernel responds and no process wakes up.
 import { connect } from "node:net";
 import type { Platform } from "@triarch/platform";
-import { containsAddress, familyOf } from "@triarch/service-rules";
+import { containsAddress, familyOf } from "@triarch/packet-rules";
 import type { ClusterView } from "../cluster-state.ts";
 import { isPlainIp } from "../flags.ts";
 

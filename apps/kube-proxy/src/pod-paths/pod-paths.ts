@@ -2,8 +2,8 @@
 //
 // While a path works, a check is one TCP handshake with a pod. If that is silent, an inquiry follows: the node's report
 // names addresses that must respond, and two failed tests of those make the path broken. See verdict.ts.
-import type { Component } from "@triarch/component/internal";
-import { familyOf, type IpFamily } from "@triarch/service-rules";
+import type { Component } from "@triarch/client";
+import { familyOf, type IpFamily } from "@triarch/packet-rules";
 import { internalIps, podRangesOf, type ClusterView } from "../cluster-state.ts";
 import type { ProxyFlags } from "../flags.ts";
 import { peersOfRound, watchedCount, type Peer } from "../reachability/probe-plan.ts";

@@ -1,6 +1,6 @@
 // The paths of all IP families, as the rest of kube-proxy sees them.
 import type { EndpointSlice, Service } from "@triarch/apimachinery";
-import { familyOf } from "@triarch/service-rules";
+import { familyOf } from "@triarch/packet-rules";
 import type { Peer } from "../reachability/probe-plan.ts";
 import { withoutBrokenRanges, withoutLostNodes } from "../reachability/usable-endpoints.ts";
 import { PodPaths, type PodPathsOptions } from "./pod-paths.ts";

@@ -3,8 +3,8 @@
 // A silent pod proves nothing: it may have ended, or a NetworkPolicy or its own firewall may drop the probe. So silence
 // counts only for addresses of which their node has just reported, over the hosts' network, that they must respond.
 import { tunnelName } from "@triarch/cni";
-import { hostNames } from "@triarch/machine/internal";
-import { containsAddress } from "@triarch/service-rules";
+import { hostNames } from "@triarch/machine";
+import { containsAddress } from "@triarch/packet-rules";
 import { isPlainIp, type ProxyFlags } from "../flags.ts";
 
 export const reportedPodsMax = 3;
@@ -43,7 +43,7 @@ export function isForwardingFault(cause: Cause | undefined): boolean {
 
 /**
  * A report is unauthenticated, so it can direct probes only at its node's own range.
- * @returns undefined for anything else, such as the health report that 0.4.0 serves at every path
+ * @returns undefined for anything else
  */
 export function parseReport(body: unknown, cidr: string): PodReport | undefined {
   const { pods, hasGateway, fault, blamesCaller } = (body ?? {}) as Record<string, unknown>;
@@ -68,7 +68,7 @@ export function describeBrokenPaths(
   { vxlanPort }: Pick<ProxyFlags, "vxlanPort">,
 ): string | undefined {
   const advice: Record<Cause, string> = {
-    tunnel: `the VXLAN tunnel carries nothing; open ${vxlanPort}/udp between the hosts in both directions, and check ${tunnelName} and its routes on both`,
+    tunnel: `the VXLAN tunnel carries nothing; open ${vxlanPort}/udp between the hosts in both directions, and check ${tunnelName} and its routes on both; if one is behind NAT, \`triarch doctor\` on it has the remedy`,
     wireGuard: `the WireGuard tunnel carries nothing; check \`wg show ${hostNames.wireGuard}\` on both hosts, and that its UDP port is open`,
     direct:
       "the direct route carries nothing; allow the pod range between the hosts, and check the route back with `ip route` there",

@@ -1,6 +1,6 @@
 // Resets the TCP connections to the pods of a lost node, and later rejects new ones.
 import { ingressService } from "@triarch/apimachinery";
-import { containsAddress, familyOf } from "@triarch/service-rules";
+import { containsAddress, familyOf } from "@triarch/packet-rules";
 import { nodeIps, serviceKeyOf } from "../cluster-state.ts";
 import { takeConnectionsTo } from "../conntrack.ts";
 import type { ProxyContext } from "../context.ts";

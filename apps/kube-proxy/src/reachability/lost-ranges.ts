@@ -5,7 +5,7 @@
 // keepalive that such a client is gone, and gives up its session.
 import { ingressService, type Node } from "@triarch/apimachinery";
 import type { IpFamily, Section } from "@triarch/iptables";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import { podRangesOf, type ClusterView } from "../cluster-state.ts";
 import { isPlainIp, type ProxyFlags } from "../flags.ts";
 

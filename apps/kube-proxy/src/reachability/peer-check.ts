@@ -1,5 +1,5 @@
 // Whether a machine is on the network. Its kernel responds to a TCP connection whatever its processes do.
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
 
 export const attemptMs = 250;

@@ -1,10 +1,9 @@
 // Which nodes this host can reach. It decides from its own probes alone, so it needs no API server. Another node's
 // suspicion only makes it probe at once.
 import { request } from "node:http";
-import type { Node } from "@triarch/apimachinery";
-import type { Component } from "@triarch/component/internal";
-import { objectKey } from "@triarch/informer/internal";
-import { internalIps, isPort, isReady, podRangesOf, type ClusterView } from "../cluster-state.ts";
+import { componentPorts, isPort, isReady, type Node } from "@triarch/apimachinery";
+import { type Component, objectKey } from "@triarch/client";
+import { internalIps, podRangesOf, type ClusterView } from "../cluster-state.ts";
 import { firstResponding, gatewayOf, podAddresses, targetsAt } from "../pod-paths/pod-knock.ts";
 import { nameList } from "../pod-paths/verdict.ts";
 import type { ProblemReporter } from "../problem-reporter.ts";
@@ -25,8 +24,8 @@ export const suspectPath = "/suspect/";
 const roundMs = 500;
 const attempts = { own: 4, suspected: 3, lost: 1 } as const;
 /** Nothing listens there, so a machine without a firewall rejects the connection, and wakes no process for it. */
-const closedPort = 10_255;
-/** Suspicions come from anyone who reaches the health port. */
+const closedPort = componentPorts.kubeletReadOnly;
+/** Suspicions come from any host or pod. */
 const suspectedInFlightMax = 64;
 const suspicionPauseMs = 1_000;
 /** Each goes to every node. */
@@ -213,7 +212,7 @@ export class Reachability {
     const { view, nodeName, healthzPort, problems } = this.#options;
     const node = view()?.nodes.get(name) ?? {};
     const object = { apiVersion: "v1", kind: "Node", name, uid: node.metadata?.uid ?? "" };
-    const message = `${nodeName || "A server"} has never reached ${ip} on TCP port ${healthzPort}, so it will not notice the loss of this node itself; open that port`;
+    const message = `${nodeName || "A server"} has never reached ${ip} on TCP port ${healthzPort}, so it will not notice the loss of this node itself; open that port, or if the node is behind NAT, run \`triarch doctor\` on it`;
     problems.report(`peer ${name}`, isSilent && isReady(node) ? [{ object, reason: "ProbesBlocked", message }] : []);
   }
 

@@ -1,6 +1,6 @@
 // A Service's endpoints without those that this host cannot reach. Pure.
 import type { EndpointSlice, Service } from "@triarch/apimachinery";
-import { containsAddress } from "@triarch/service-rules";
+import { containsAddress } from "@triarch/packet-rules";
 
 type Endpoint = NonNullable<EndpointSlice["endpoints"]>[number];
 

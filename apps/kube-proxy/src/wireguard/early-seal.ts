@@ -1,6 +1,6 @@
 // After a reboot, pods may run before the API responds, and the kernel has no rules until then. Those of a sealed host
-// that name no peer are therefore written at the start.
-import type { Component } from "@triarch/component/internal";
+// are therefore written at the start, for the peers that it last had.
+import type { Component } from "@triarch/client";
 import { type IpFamily, RuleSet } from "@triarch/iptables";
 import type { ProxyFlags } from "../flags.ts";
 import type { Ownership } from "../ownership.ts";
@@ -13,7 +13,7 @@ export interface EarlySealOptions {
   readonly component: Pick<Component, "logger">;
 }
 
-/** The rules of an earlier process stay, because they also name the peers. */
+/** The rules of an earlier process stay, because the stored peers may be older. */
 export async function sealEarly(facts: TunnelFacts, options: EarlySealOptions): Promise<void> {
   const { flags, family, ownership, component } = options;
   if (!facts.isSealed || ownership.filterChains.has(sealedMarker)) return;

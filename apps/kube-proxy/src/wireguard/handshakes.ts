@@ -1,5 +1,5 @@
 // Which WireGuard peers have had a handshake with this host.
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import { readDevice, type DeviceState } from "@triarch/wireguard";
 import { SyncLoop } from "../sync-loop.ts";
 

@@ -1,8 +1,8 @@
 // The members of the WireGuard mesh, from the Host objects. Pure.
 import { parseWireGuardRecord, type WireGuardRecord } from "@triarch/apimachinery";
-import type { KubeObject } from "@triarch/client/internal";
+import type { KubeObject } from "@triarch/client";
 import type { Member } from "@triarch/wireguard";
-import { masterIps, podRangesOf, type ClusterView } from "../cluster-state.ts";
+import { apiServerIps, podRangesOf, type ClusterView } from "../cluster-state.ts";
 
 export const hostsRef = {
   group: "triarch.dev",
@@ -26,7 +26,7 @@ export function membersOf(
   { nodes, slices }: Pick<ClusterView, "nodes" | "slices">,
   clusterCidrs: readonly string[],
 ): Member[] {
-  const workingServers = masterIps(slices);
+  const workingServers = apiServerIps(slices);
   const ranked = hosts.flatMap((host) => {
     const record = recordOf(host);
     if (record === undefined) return [];

@@ -1,10 +1,10 @@
 // Decides at kube-proxy's start whether this host has a WireGuard tunnel, and whether a switch to it or back begins.
 import type { HostPlace } from "@triarch/apimachinery";
 import { listLinks, ownRoutes, tunnelName, type RoutingMode } from "@triarch/cni";
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import { readChains } from "@triarch/iptables";
-import { hostNames, tryCommand } from "@triarch/machine/internal";
-import { containsAddress, familyOf } from "@triarch/service-rules";
+import { hostNames, tryCommand } from "@triarch/machine";
+import { containsAddress, familyOf } from "@triarch/packet-rules";
 import { lastResortRoutes, newPrivateKey, TunnelFiles, type TunnelState } from "@triarch/wireguard";
 import type { ProxyFlags } from "../flags.ts";
 import { certificateDigestOf, OwnKey } from "./own-key.ts";

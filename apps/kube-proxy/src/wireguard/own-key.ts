@@ -4,7 +4,7 @@
 // at which the Host object shows it.
 import { hash } from "node:crypto";
 import { parseWireGuardRecord, type HostPlace, type WireGuardKey, type WireGuardRecord } from "@triarch/apimachinery";
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import { newPrivateKey, publicKeyOf, type PlainRouting, type TunnelFiles, type TunnelState } from "@triarch/wireguard";
 import type { ProxyFlags } from "../flags.ts";
 import { SyncLoop } from "../sync-loop.ts";
@@ -55,6 +55,10 @@ export class OwnKey {
     return this.#state.plain;
   }
 
+  get peers(): readonly HostPlace[] {
+    return this.#state.peers ?? [];
+  }
+
   /** Whether the other hosts have this host's key. */
   get isShown(): boolean {
     return this.#shown?.publicKey === this.publicKey;
@@ -66,6 +70,11 @@ export class OwnKey {
 
   setPlain(plain: PlainRouting | undefined): void {
     if (JSON.stringify(plain) !== JSON.stringify(this.#state.plain)) this.#change({ plain });
+  }
+
+  setPeers(members: readonly HostPlace[]): void {
+    const peers = members.map(({ address, directPorts }) => ({ address, directPorts }));
+    if (JSON.stringify(peers) !== JSON.stringify(this.peers)) this.#change({ peers });
   }
 
   /** Takes this host's record, as the other hosts see it. */

@@ -4,7 +4,7 @@
 // A probe is a UDP datagram between two tunnel addresses, and its response is its size.
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { once } from "node:events";
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import { tunnelAddresses, type Member } from "@triarch/wireguard";
 import { SyncLoop } from "../sync-loop.ts";
 

@@ -1,5 +1,5 @@
 // Puts the WireGuard tunnel's rules into the rule set of one IP family.
-import type { Component } from "@triarch/component/internal";
+import type { Component } from "@triarch/client";
 import type { IpFamily, RuleSet } from "@triarch/iptables";
 import type { ProxyFlags } from "../flags.ts";
 import type { NodeFacts } from "../node-rules.ts";

@@ -4,9 +4,10 @@
 // drop the cluster's traffic on every other interface, in both directions.
 import type { HostPlace } from "@triarch/apimachinery";
 import type { IpFamily, Jump, Section } from "@triarch/iptables";
-import { hostNames } from "@triarch/machine/internal";
-import { familyOf, hostCidr } from "@triarch/service-rules";
+import { hostNames } from "@triarch/machine";
+import { familyOf, hostCidr } from "@triarch/packet-rules";
 import { portsOutsideTunnel, type OwnEnd } from "@triarch/wireguard";
+import { tunnelRanges } from "../cluster-callers.ts";
 import type { ProxyFlags } from "../flags.ts";
 
 const { wireGuard: device, podBridge } = hostNames;
@@ -22,7 +23,6 @@ const chains = {
 } as const;
 /** It exists while nothing is accepted in plain text. */
 export const sealedMarker = "TRIARCH-SEALED";
-const tunnelRanges = { IPv4: "240.0.0.0/4", IPv6: "fd74:7269:6172:6368::/64" } as const;
 /** They quote the packet that caused them. Neighbor discovery is ICMPv6 too, and must pass. */
 const icmpErrors = {
   IPv4: ["icmp"],

@@ -1,6 +1,7 @@
 // What `triarch status` says about this host's WireGuard tunnel. Pure.
+import { isReady } from "@triarch/apimachinery";
 import type { MeshPlan } from "@triarch/wireguard";
-import { internalIps, isReady, masterIps, type ClusterView } from "../cluster-state.ts";
+import { internalIps, apiServerIps, type ClusterView } from "../cluster-state.ts";
 import type { ProxyFlags } from "../flags.ts";
 import { nameList } from "../pod-paths/verdict.ts";
 
@@ -20,7 +21,7 @@ export function describeTunnel(observed: TunnelObservations): string | undefined
   if (keyProblem !== undefined) return `cannot store the key: ${keyProblem}`;
   if (!isKeyShown) return "the other hosts do not have this host's key yet";
   const nodes = view.nodes.list();
-  const running = new Set([...nodes.filter(isReady).flatMap(internalIps), ...masterIps(view.slices)]);
+  const running = new Set([...nodes.filter(isReady).flatMap(internalIps), ...apiServerIps(view.slices)]);
   const nameOf = (address: string): string =>
     nodes.find((node) => internalIps(node).includes(address))?.metadata?.name ?? address;
   // A host that is down has no handshake either, and is reported elsewhere.

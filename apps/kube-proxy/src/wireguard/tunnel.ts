@@ -1,10 +1,8 @@
 // Keeps this host's WireGuard device and routing rules equal to the Host objects, and tells the rest of kube-proxy which
 // hosts it carries.
 import { privateAddressBetween, type HostPlace } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import { type Component, createInformer, type Informer, type KubeClient } from "@triarch/client";
 import { linkWithAddress, type Link, type Route, type RoutingMode } from "@triarch/cni";
-import type { Component } from "@triarch/component/internal";
-import { createInformer, type Informer } from "@triarch/informer/internal";
 import {
   familiesOf,
   hostRoutes,
@@ -89,7 +87,10 @@ export class Tunnel {
   /** Drops plain text from the start, if the stored state says that all traffic is encrypted. */
   sealEarly(scope: Pick<EarlySealOptions, "family" | "ownership">): Promise<void> {
     const { flags, component, key } = this.#options;
-    const facts = { own: this.#own, carried: [], isSealed: key.plain === undefined };
+    // A server may have taken an agent's address while this host was off.
+    const directPorts = [...new Set(key.peers.flatMap((peer) => peer.directPorts ?? []))];
+    const carried = key.peers.map(({ address }) => ({ address, directPorts }));
+    const facts = { own: this.#own, carried, isSealed: key.plain === undefined };
     return sealEarly(facts, { ...scope, flags, component });
   }
 
@@ -155,6 +156,7 @@ export class Tunnel {
       : { own: this.#own, carried: this.#carried(), isSealed: key.plain === undefined };
     if (JSON.stringify(facts) === JSON.stringify(this.facts)) return;
     this.facts = facts;
+    key.setPeers(facts?.carried ?? []);
     for (const listener of this.#listeners) listener();
   }
 

@@ -1,4 +1,4 @@
-// Nodes n1 and n2 in one subnet; node n3 in another, reached over VXLAN; and a master without a worker beside n1.
+// Nodes n1 and n2 in one subnet; node n3 in another, reached over VXLAN; and a server without a worker beside n1.
 import type { ChildProcess } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
@@ -6,15 +6,15 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import type { EndpointSlice, Node, Pod, Service, ServiceSpec } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { memoryStore } from "@triarch/etcd-server/internal";
-import { serveApi, standaloneMaster } from "@triarch/kube-apiserver/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
+import { memoryStore } from "@triarch/etcd-server";
+import { serveApi, standaloneServer } from "@triarch/kube-apiserver";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { Registry, silentLogger } from "@triarch/telemetry/internal";
+import { Registry, silentLogger } from "@triarch/telemetry";
 import { attachProgram, createHost, createRouter, proxyProgram, startIn } from "./lab.ts";
 
-export const hostIps = { n1: "10.1.1.11", n2: "10.1.1.12", n3: "10.1.2.13", master: "10.1.1.20", outside: "10.1.1.99" };
+export const hostIps = { n1: "10.1.1.11", n2: "10.1.1.12", n3: "10.1.2.13", server: "10.1.1.20", outside: "10.1.1.99" };
 export type HostName = keyof typeof hostIps;
 
 const namespace = "default";
@@ -36,7 +36,7 @@ export async function startLabApi(
     logLevels: "silent",
   };
   const api = await serveApi(systemPlatform, {
-    ...(await standaloneMaster(options, { platform: systemPlatform })),
+    ...(await standaloneServer(options, { platform: systemPlatform })),
     ...(advertise !== undefined && { advertise: { host: advertise, port: 7000 } }),
     store: memoryStore({ clock: systemClock }),
     logger: silentLogger,
@@ -121,9 +121,9 @@ export function startProxy(folder: string, name: HostName, ...flags: string[]): 
 export function proxyArguments(folder: string, name: HostName, ...flags: string[]): string[] {
   const common =
     "--node-routes --cluster-cidr 10.244.0.0/16,fd00:244::/56 --service-cidr 10.96.0.0/16,fd00:96::/108 --vxlan-port 4789 --sync-period 3s --log-level warn";
-  // The master's test server stands for a control plane port that only this host knows.
+  // The server's test server stands for a control plane port that only this host knows.
   const hostRole = "--host --reserved-ports 8080 --virtual-ip 10.1.1.10";
-  const role = name === "master" ? hostRole : `--node-name ${name} --cluster-dns 10.96.0.10 --resolv-conf /dev/null`;
+  const role = name === "server" ? hostRole : `--node-name ${name} --cluster-dns 10.96.0.10 --resolv-conf /dev/null`;
   const files = ["--kubeconfig", join(folder, "kubeconfig"), "--state-dir", join(folder, name)];
   return [proxyProgram, ...files, ...flags, ...`${common} ${role} --node-ip ${hostIps[name]}`.split(" ")];
 }

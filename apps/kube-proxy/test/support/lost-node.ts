@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import type { EndpointSlice, Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
 import { eventually, kill, Peer, shell } from "./lab.ts";
@@ -20,7 +20,7 @@ await Promise.all([
   addNode(client, folder, "n2", ["b"]),
   addNode(client, folder, "n3", ["c"]),
 ]);
-await setEndpoint(client, "kubernetes", hostIps.master);
+await setEndpoint(client, "kubernetes", hostIps.server);
 const [onN2, onN3] = ["10.244.2.2", "10.244.3.2"];
 const services = { web: ["10.96.0.80", onN2, onN3], db: ["10.96.0.81", onN3], headless: ["None", onN2, onN3] };
 for (const [name, [clusterIP = "", ...ips]] of Object.entries(services)) {

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import type { EndpointSlice, Event, NetworkPolicy, NetworkPolicySpec } from "@triarch/apimachinery";
 import { loadBalancerCondition, onHostsReason } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { HostPortFile, type HostPortPod } from "@triarch/cni";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } from "./lab-cluster.ts";
 import { eventually, kill, Peer, proxyProgram, shell, type Probe } from "./lab.ts";
@@ -21,7 +21,7 @@ await Promise.all([
   addNode(client, folder, "n2", ["d"]),
   addNode(client, folder, "n3", ["c"]),
 ]);
-await setEndpoint(client, "kubernetes", hostIps.master);
+await setEndpoint(client, "kubernetes", hostIps.server);
 await addService(client, "web", {
   type: "LoadBalancer",
   ipFamilyPolicy: "RequireDualStack",
@@ -31,10 +31,10 @@ await addService(client, "web", {
 await setEndpoint(client, "web", "fd00:244:0:3::2");
 await setEndpoint(client, "web", "10.244.3.2");
 
-// The master's address is not the one that its kernel would choose as a source.
+// The server's address is not the one that its kernel would choose as a source.
 await shell(
-  "master",
-  `ip addr flush dev eth0 scope global; for ip in 10.1.1.21 ${hostIps.master}; do ip addr add $ip/24 dev eth0; done
+  "server",
+  `ip addr flush dev eth0 scope global; for ip in 10.1.1.21 ${hostIps.server}; do ip addr add $ip/24 dev eth0; done
   ip route add 10.1.0.0/16 via 10.1.1.1`,
 );
 
@@ -46,7 +46,7 @@ const hostState = (host: string): Promise<string> =>
   );
 const foreignRules =
   "iptables -t nat -N KUBE-SERVICES; iptables -t nat -A KUBE-SERVICES -d 10.43.0.1 -j RETURN; iptables -t nat -A OUTPUT -j KUBE-SERVICES";
-for (const host of ["master", "n2"]) await shell(host, foreignRules);
+for (const host of ["server", "n2"]) await shell(host, foreignRules);
 // n2 and the outsider also share a public network, and the outsider routes the cluster's ranges to n2.
 const [publicIp, publicIpv6] = ["203.0.113.12", "2001:db8::12"];
 await shell(
@@ -63,7 +63,7 @@ await eventually(
   "false",
 );
 // The pod d has its hostPort from portmap.
-const before = { master: await hostState("master"), n2: (await hostState("n2")).replaceAll(/^.*CNI-.*\n/gm, "") };
+const before = { server: await hostState("server"), n2: (await hostState("n2")).replaceAll(/^.*CNI-.*\n/gm, "") };
 
 const hostPortFile = new HostPortFile(systemPlatform, join(folder, "n2"));
 function publish(ports: HostPortPod["ports"], isComplete = true): void {
@@ -74,16 +74,16 @@ const to8080 = (hostPort: number) => ["tcp", "udp"].map((protocol) => ({ hostPor
 // As after a roll-back and another upgrade, the list is outdated until the kubelet has written it.
 publish([]);
 
-const proxies = new Map((["n1", "n2", "n3", "master"] as const).map((name) => [name, startProxy(folder, name)]));
+const proxies = new Map((["n1", "n2", "n3", "server"] as const).map((name) => [name, startProxy(folder, name)]));
 const peers = [
   new Peer("a"),
   new Peer("b"),
   new Peer("c"),
-  new Peer("master"),
+  new Peer("server"),
   new Peer("outside"),
   new Peer("d"),
 ] as const;
-const [a, b, c, master, outside, d] = peers;
+const [a, b, c, apiServer, outside, d] = peers;
 t.teardown(async () => {
   await Promise.all([...proxies.values(), ...peers.map((peer) => peer.process)].map(kill));
   await rm(folder, { recursive: true });
@@ -104,11 +104,11 @@ await t.test("pods, Services and DNS", slow, async (t) => {
   await expect(t, "DNS", a.dns("web.default.svc.cluster.local"), "10.96.0.80");
 });
 
-await t.test("a master without a worker", slow, async (t) => {
-  await expect(t, "routes directly in its subnet", master.tcp("10.244.1.2"), `a from ${hostIps.master}`);
-  await expect(t, "reaches a Service in another subnet", master.tcp("10.96.0.80", 80), "c from");
-  await expect(t, "has node ports on loopback", master.tcp("127.0.0.1", 30080), "c from");
-  t.equal(await outside.tcp(hostIps.master, 30080)(), "ECONNREFUSED", "but not for other hosts");
+await t.test("a server without a worker", slow, async (t) => {
+  await expect(t, "routes directly in its subnet", apiServer.tcp("10.244.1.2"), `a from ${hostIps.server}`);
+  await expect(t, "reaches a Service in another subnet", apiServer.tcp("10.96.0.80", 80), "c from");
+  await expect(t, "has node ports on loopback", apiServer.tcp("127.0.0.1", 30080), "c from");
+  t.equal(await outside.tcp(hostIps.server, 30080)(), "ECONNREFUSED", "but not for other hosts");
 });
 
 await t.test("a subnet is routed directly only while it carries pod addresses", slow, async (t) => {
@@ -117,7 +117,7 @@ await t.test("a subnet is routed directly only while it carries pod addresses", 
   await expect(t, "between nodes", device("n1", "10.244.2.0/24"), "eth0");
   // As a cloud does. The restart makes the hosts probe now, and not within a minute.
   const filter = "FORWARD -i lan1 -o lan1 -s 10.244.0.0/16 -j DROP";
-  const restart = async (...names: ("n1" | "n2" | "master")[]): Promise<void> => {
+  const restart = async (...names: ("n1" | "n2" | "server")[]): Promise<void> => {
     for (const name of names) {
       await kill(proxies.get(name));
       proxies.set(name, startProxy(folder, name));
@@ -126,14 +126,14 @@ await t.test("a subnet is routed directly only while it carries pod addresses", 
   await runCommand("sh", ["-ec", `echo 1 > /proc/sys/net/bridge/bridge-nf-call-iptables; iptables -I ${filter}`], {
     platform: systemPlatform,
   });
-  await restart("n1", "n2", "master");
+  await restart("n1", "n2", "server");
   await expect(t, "one node falls back", device("n1", "10.244.2.0/24"), "triarch-vx");
   await expect(t, "and the other", device("n2", "10.244.1.0/24"), "triarch-vx");
   await expect(t, "pods reach each other", a.tcp("10.244.2.2"), "d from 10.244.1.2");
-  await expect(t, "the master reaches pods through the tunnel", master.tcp("10.244.1.2"), "a from 250.1.1.20");
+  await expect(t, "the server reaches pods through the tunnel", apiServer.tcp("10.244.1.2"), "a from 250.1.1.20");
   await runCommand("iptables", ["-D", ...filter.split(" ")], { platform: systemPlatform });
   await expect(t, "the direct route returns", device("n1", "10.244.2.0/24"), "eth0");
-  await expect(t, "for the master too", master.tcp("10.244.1.2"), `a from ${hostIps.master}`);
+  await expect(t, "for the server too", apiServer.tcp("10.244.1.2"), `a from ${hostIps.server}`);
 });
 
 await t.test("the tunnel accepts only the cluster's hosts", slow, async (t) => {
@@ -270,17 +270,39 @@ await t.test("NetworkPolicy", slow, async (t) => {
   await expect(t, "but not on another port", c.tcp("fd00:244:0:1::3", 9090), "timeout");
   await expect(t, "replies pass", b.tcp("10.244.1.2"), "a from");
   const to = [{ ipBlock: { cidr: "10.0.0.0/8", except: ["10.244.3.0/24"] } }];
-  const dns = { to: [select("kube-dns")], ports: [{ protocol: "UDP", port: 53 }] };
+  const dnsPorts = [{ protocol: "UDP", port: 53 }];
   await create("egress", {
     ...select("b"),
     policyTypes: ["Egress"],
-    egress: [{ to, ports: [{ port: 8000, endPort: 8100 }] }, dns],
+    egress: [
+      { to, ports: [{ port: 8000, endPort: 8100 }] },
+      { to: [{ ipBlock: { cidr: "192.0.2.53/32" } }], ports: dnsPorts },
+    ],
   });
   await expect(t, "an exception applies behind a Service", b.tcp("10.96.0.80", 80), "timeout");
   await expect(t, "the block is allowed", b.tcp(hostIps.outside), "outside from");
+  t.notMatch(
+    await b.dns("web.default.svc.cluster.local")(),
+    "10.96.0.80",
+    "a rule for another name server opens no DNS",
+  );
+  const coreDns = {
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "kube-system" } },
+    podSelector: { matchLabels: { "k8s-app": "kube-dns" } },
+  };
+  await create("dns", { ...select("b"), policyTypes: ["Egress"], egress: [{ to: [coreDns], ports: dnsPorts }] });
   await expect(t, "DNS is allowed", b.dns("web.default.svc.cluster.local"), "10.96.0.80");
   await client.delete(ref, { namespace: "default", name: "ingress" });
   await expect(t, "a deleted policy no longer applies", a.tcp("10.244.1.3"), "b from");
+});
+
+await t.test("the health port names pods only to the cluster", slow, async (t) => {
+  const [health, report] = ["healthz", "pod-network?cidr=10.244.1.0/24"].map(
+    (path) => `http://${hostIps.n1}:10256/${path}`,
+  );
+  await expect(t, "a pod's host gets the report", c.get(report ?? ""), '{"');
+  t.match(await outside.get(health ?? "")(), "lastUpdated");
+  t.equal(await outside.get(report ?? "")(), "");
 });
 
 await t.test("a bad object gets an event and blocks nothing else", slow, async (t) => {
@@ -298,7 +320,7 @@ await t.test("a bad object gets an event and blocks nothing else", slow, async (
     ports: [{ name: "tcp", port: 70_000 }],
   });
   await addService(client, "greedy", {
-    externalIPs: [hostIps.n2, hostIps.master, "10.96.0.80"],
+    externalIPs: [hostIps.n2, hostIps.server, "10.96.0.80"],
     ports: [80, 8080, 10_256].map((port) => ({ name: port === 80 ? "tcp" : `p${port}`, port })),
   });
   await setEndpoint(client, "greedy", "10.244.1.3");
@@ -306,7 +328,7 @@ await t.test("a bad object gets an event and blocks nothing else", slow, async (
   await expect(t, "the Service", reasons("greedy"), "Warning ReservedAddress");
   await expect(t, "a node's other ports can be used", a.tcp(hostIps.n2, 80), "b from");
   await expect(t, "another cluster IP cannot", a.tcp("10.96.0.80", 80), "c from");
-  await expect(t, "a server's own port stays open for other hosts", a.tcp(hostIps.master), "master from");
+  await expect(t, "a server's own port stays open for other hosts", a.tcp(hostIps.server), "server from");
   for (const host of ["n1", "n2", "n3"]) {
     t.notMatch(await shell(host, "iptables-save"), /-d 10\.1\.1\.12\/32 .*--dport 10256/, `${host} keeps the port`);
   }
@@ -332,14 +354,14 @@ await t.test("a load balancer on the hosts' addresses", slow, async (t) => {
   ];
   const status = { conditions: [condition], loadBalancer: { ingress } };
   await client.patch(resourceRefs.services, key, { status }, { type: "merge", subresource: "status" });
-  await shell("master", `ip addr add ${virtualIp}/32 dev eth0`);
+  await shell("server", `ip addr add ${virtualIp}/32 dev eth0`);
   for (const ip of [hostIps.n1, hostIps.n2, virtualIp]) await expect(t, `at ${ip}`, outside.tcp(ip, 443), "c from");
   await expect(t, "from a pod", a.tcp(virtualIp, 443), "c from");
   await expect(t, "not outside nodeport-addresses", outside.tcp(publicIp, 443), "ECONNREFUSED");
   await expect(t, "not at a foreign address", a.tcp(hostIps.outside, 443), "ECONNREFUSED");
-  await expect(t, "not on a port of the control plane", outside.tcp(virtualIp, 8080), "master from");
-  await expect(t, "not on a port that it was not given", outside.tcp(virtualIp, 9090), "master from");
-  await shell("master", `ip addr del ${virtualIp}/32 dev eth0`);
+  await expect(t, "not on a port of the control plane", outside.tcp(virtualIp, 8080), "server from");
+  await expect(t, "not on a port that it was not given", outside.tcp(virtualIp, 9090), "server from");
+  await shell("server", `ip addr del ${virtualIp}/32 dev eth0`);
   await client.delete(resourceRefs.services, key);
 });
 
@@ -406,7 +428,7 @@ await t.test("hostPorts need no API, even after a restart and a firewall's reloa
 
 await t.test("cleanup leaves the host as it was, with another cluster's chains", slow, async (t) => {
   await Promise.all([...proxies.values()].map(kill));
-  for (const host of ["master", "n2"] as const) {
+  for (const host of ["server", "n2"] as const) {
     await shell(host, `'${process.execPath}' '${proxyProgram}' --cleanup --state-dir '${join(folder, host)}'`);
     t.equal(await hostState(host), before[host], host);
   }

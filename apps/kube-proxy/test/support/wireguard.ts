@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { TunnelFiles } from "@triarch/wireguard";
 import { hostsRef } from "../../src/wireguard/members.ts";
@@ -16,12 +16,12 @@ import { addNode, addService, hostIps, proxyArguments, setEndpoint, startLabApi 
 import { eventually, kill, Peer, shell } from "./lab.ts";
 
 const slow = { timeout: 150_000 };
-const names = ["n1", "n2", "n3", "master"] as const;
+const names = ["n1", "n2", "n3", "server"] as const;
 type Name = (typeof names)[number];
 
 t.setTimeout(170_000);
 const folder = await mkdtemp(join(tmpdir(), "wireguard-"));
-const { client, close } = await startLabApi(folder, { advertise: hostIps.master });
+const { client, close } = await startLabApi(folder, { advertise: hostIps.server });
 await Promise.all([
   addNode(client, folder, "n1", ["a"]),
   addNode(client, folder, "n2", ["b"]),
@@ -68,7 +68,7 @@ for (const name of names) {
 async function restart(name: Name, ...flags: string[]): Promise<void> {
   await kill(proxies.get(name));
   const own = ["--wireguard-dir", dirOf(name), "--wireguard-certificate", certificate];
-  const ports = name === "master" ? ["--direct-ports", "9090"] : [];
+  const ports = name === "server" ? ["--direct-ports", "9090"] : [];
   const args = proxyArguments(folder, name, ...own, ...ports, ...flags);
   proxies.set(name, spawn("env", [...enter(name), process.execPath, ...args], { stdio: ["ignore", 2, 2] }));
 }
@@ -76,7 +76,7 @@ async function restart(name: Name, ...flags: string[]): Promise<void> {
 async function publish(name: Name): Promise<void> {
   const key = await new TunnelFiles(systemPlatform, dirOf(name)).readRequest();
   if (key === undefined) return;
-  const isServer = name === "master";
+  const isServer = name === "server";
   const uid = isServer ? undefined : (await client.get<Node>(resourceRefs.nodes, { name })).metadata?.uid;
   const host = {
     apiVersion: "triarch.dev/v1alpha1",
@@ -89,8 +89,8 @@ async function publish(name: Name): Promise<void> {
 const publisher = setInterval(() => names.forEach((name) => void publish(name).catch(() => undefined)), 200);
 
 for (const name of names) await restart(name);
-const peers = ["a", "b", "c", "n3", "master", "outside"].map((name) => new Peer(name));
-const [a, , c, , master, outside] = peers as [Peer, Peer, Peer, Peer, Peer, Peer];
+const peers = ["a", "b", "c", "n3", "server", "outside"].map((name) => new Peer(name));
+const [a, , c, , server, outside] = peers as [Peer, Peer, Peer, Peer, Peer, Peer];
 t.teardown(async () => {
   clearInterval(publisher);
   await Promise.all([...proxies.values(), ...devices.values(), ...peers.map((peer) => peer.process)].map(kill));
@@ -106,9 +106,9 @@ async function awaitAllPaths(): Promise<void> {
   await eventually(a.tcp("10.244.3.2"), "c from 10.244.1.2");
   await eventually(a.udp("fd00:244:0:3::2", 8080), "c from fd00:244:0:1::2");
   await eventually(a.tcp(hostIps.n3), `n3 from ${hostIps.n1}`);
-  await eventually(master.tcp("10.96.0.80", 80), "c from");
+  await eventually(server.tcp("10.96.0.80", 80), "c from");
   await eventually(outside.tcp(hostIps.n1, 30_080), "c from");
-  await eventually(c.tcp(hostIps.master, 9090), `master from ${hostIps.n3}`);
+  await eventually(c.tcp(hostIps.server, 9090), `server from ${hostIps.n3}`);
 }
 
 await t.test("a pair switches when both its hosts have the setting, and keeps its connections", slow, async (t) => {
@@ -119,7 +119,7 @@ await t.test("a pair switches when both its hosts have the setting, and keeps it
   await awaitAllPaths();
   t.equal(await deviceTo("n1", "10.244.2.2")(), "eth0", "the direct route to a host without the setting stays");
   t.notMatch(await isSealed("n1")(), /^-N/);
-  for (const name of ["n2", "master"] as const) await restart(name, "--wireguard");
+  for (const name of ["n2", "server"] as const) await restart(name, "--wireguard");
   for (const name of names) await eventually(isSealed(name), "-N");
   await awaitAllPaths();
   t.equal(await a.echo()(), "echo");
@@ -172,8 +172,17 @@ await t.test("nor does one after a reboot, while the API is unreachable", slow, 
     return shell("a", "iptables -vS INPUT; iptables -Z");
   };
   t.match(await forge(), "--dport 4711 -c 1 ", "without rules, it arrives");
+  await shell("n1", "while ip rule del pref 981; do :; done 2>/dev/null");
+  /** What the network between the hosts has seen of a pod's packet to another host. */
+  const leak = async () => {
+    await runCommand("iptables", ["-Z", "OTHER"], { platform: systemPlatform });
+    await a.udp(hostIps.n3, 4712)();
+    return runCommand("iptables", ["-vS", "OTHER"], { platform: systemPlatform });
+  };
+  t.notMatch(await leak(), "-c 0 0 -j DROP", "without rules, it leaves in plain text");
   await restart("n1", "--wireguard");
   await eventually(isSealed("n1"), "-N");
+  t.match(await leak(), "-c 0 0 -j DROP");
   t.match(await forge(), "--dport 4711 -c 0 0");
   t.notMatch(await shell("n1", "iptables -S"), "TRIARCH-FORWARD", "the other rules wait for the API");
   await toApi("-D");
@@ -211,7 +220,7 @@ await t.test("a host whose Node is deleted is dropped", slow, async (t) => {
 
 await t.test("on the way back, a host keeps the tunnel for those that still need it", slow, async (t) => {
   await runCommand("iptables", ["-F", "OTHER"], { platform: systemPlatform });
-  for (const name of ["n1", "master"] as const) await restart(name);
+  for (const name of ["n1", "server"] as const) await restart(name);
   await eventually(isSealed("n1"), "CommandError");
   t.equal(await deviceTo("n1", "10.244.3.2")(), "triarch-wg");
   await restart("n3");

@@ -10,7 +10,7 @@ import {
   kubeletStatedFields,
 } from "@triarch/apimachinery";
 import { assertDefined, messageOf } from "@triarch/base";
-import { ConfigFileError, readYamlFile } from "@triarch/config-file/internal";
+import { ConfigFileError, readYamlFile } from "@triarch/config-file";
 import type { Platform } from "@triarch/platform";
 
 export interface ConfigFlags {

@@ -1,7 +1,7 @@
 // Reads the ConfigMaps, Secrets and tokens that pods refer to from the API, when a container is created.
 import { base64Bytes, parseTime, type ConfigMap, type Pod, type Secret } from "@triarch/apimachinery";
-import { type Clock, messageOf, utf8 } from "@triarch/base";
-import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client/internal";
+import { BoundedMap, type Clock, messageOf, utf8 } from "@triarch/base";
+import { ApiError, resourceRefs, type KubeClient, type KubeObject } from "@triarch/client";
 
 /** Something that the pod refers to is missing or unusable. The container waits with CreateContainerConfigError. */
 export class ConfigError extends Error {
@@ -28,7 +28,7 @@ const renewalShare = 0.8;
 const tokenAgeMaxMs = 86_400_000;
 
 export function apiConfigSource(client: KubeClient, clock: Clock): ConfigSource {
-  const tokens = new Map<string, { readonly token: string; readonly renewAtMs: number }>();
+  const tokens = new BoundedMap<string, { readonly token: string; readonly renewAtMs: number }>(cachedTokensMax);
   return {
     async configMap(namespace, name) {
       const found = await orUndefined(client.get<ConfigMap>(resourceRefs.configMaps, { namespace, name }));
@@ -49,9 +49,7 @@ export function apiConfigSource(client: KubeClient, clock: Clock): ConfigSource 
       if (cached !== undefined && nowMs < cached.renewAtMs) return cached.token;
       const { token, expiresAtMs = nowMs } = await requestToken(client, pod, request);
       const lifetimeMs = Math.min(expiresAtMs - nowMs, request.expirationSeconds * 1000);
-      tokens.delete(key);
-      if (tokens.size >= cachedTokensMax) tokens.delete(tokens.keys().next().value ?? "");
-      tokens.set(key, { token, renewAtMs: nowMs + Math.min(lifetimeMs * renewalShare, tokenAgeMaxMs) });
+      tokens.setNewest(key, { token, renewAtMs: nowMs + Math.min(lifetimeMs * renewalShare, tokenAgeMaxMs) });
       return token;
     },
   };

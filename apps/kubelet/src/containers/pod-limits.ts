@@ -1,7 +1,7 @@
 // What applies to a pod as a whole: its QoS class, and the limits of its cgroup. Pure.
 import { amounts, podRequests, type Amounts, type Container, type Pod } from "@triarch/apimachinery";
 import type { ContainerRecord, ContainerResources } from "@triarch/cri";
-import type { QosClass } from "@triarch/machine/internal";
+import type { QosClass } from "@triarch/machine";
 import { allContainers } from "../model/pod-containers.ts";
 import { effectiveRequests, hasPodResources, inKernelUnits } from "./container-resources.ts";
 import { hugePageResources, isHugePages } from "./huge-pages.ts";

@@ -1,5 +1,6 @@
 // The device plugin API, v1beta1.
-import { field, message, method, type Value } from "@triarch/local-grpc";
+import { method } from "@triarch/grpc";
+import { field, message, type Value } from "@triarch/protobuf";
 
 const { boolean, integer, list, nested, string, stringMap, strings } = field;
 

@@ -1,17 +1,10 @@
 // Accepts the registrations of device plugins, and follows the devices that each one lists.
 import { join } from "node:path";
 import { isFileName } from "@triarch/base";
-import {
-  GrpcClient,
-  grpcCodes,
-  handle,
-  LocalGrpcError,
-  serveGrpc,
-  type GrpcServer,
-  type Value,
-} from "@triarch/local-grpc";
+import { grpcCodes, handle, GrpcError, serveGrpc, type GrpcServer, socketClient, type GrpcClient } from "@triarch/grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
+import type { Value } from "@triarch/protobuf";
 import type { DevicePluginInfo } from "../volumes/csi/driver-registry.ts";
 import { pluginApi, pluginApiVersion, registrationSocket } from "./plugin-api.ts";
 
@@ -82,7 +75,7 @@ export class PluginRegistry {
       throw invalid(`API version "${versions.join(", ")}" is not supported; use ${pluginApiVersion}`);
     if (!extendedResourceName.test(resourceName)) throw invalid(`"${resourceName}" is not an extended resource name`);
     if (!this.#clients.has(resourceName) && this.#clients.size >= resourcesMax) throw invalid("too many plugins");
-    const client = new GrpcClient(socketPath);
+    const client = socketClient(socketPath);
     this.#clients.get(resourceName)?.close();
     this.#clients.set(resourceName, client);
     void this.#follow(resourceName, client);
@@ -122,5 +115,5 @@ export class PluginRegistry {
 }
 
 function invalid(message: string): Error {
-  return new LocalGrpcError(grpcCodes.invalidArgument, message);
+  return new GrpcError(grpcCodes.invalidArgument, message);
 }

@@ -5,7 +5,7 @@
 // I3. A record is dropped only when the runtime no longer has its image, so the node's images bound the records.
 import { messageOf, serialQueue } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { decodeAccess, encodeAccess, everyPod, withGrants, type Grant, type PendingPull } from "./image-grants.ts";
 

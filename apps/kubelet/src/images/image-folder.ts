@@ -1,9 +1,9 @@
 // Imports the archives of a folder. A file is read once it is the same in two scans, and reaches the runtime only if it is
 // whole. It is imported again when it changes, or when one of its images has been removed.
 import { join } from "node:path";
-import { messageOf } from "@triarch/base";
+import { backoffDelayMs, messageOf } from "@triarch/base";
 import type { ImageStore, NodeRuntime } from "@triarch/cri";
-import { writePrivateFile } from "@triarch/pki/internal";
+import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { decompressed, imageNamesIn, importable } from "@triarch/registries";
 import { loadArchive, untilVisible } from "./load-archive.ts";
@@ -116,7 +116,7 @@ export class ImageFolder {
       const { failures = 0 } = archive;
       archive.problem = `cannot import ${file}: ${messageOf(error)}; it must be a whole archive from \`docker save\``;
       archive.failures = failures + 1;
-      delayMs = Math.min(retryMsMax, retryMsMin * 2 ** failures);
+      delayMs = backoffDelayMs(failures, { firstMs: retryMsMin, maxMs: retryMsMax });
     }
     archive.dueAtMs = this.#platform.clock.monotonicMs() + delayMs;
   }

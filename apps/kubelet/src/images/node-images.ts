@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { messageOf } from "@triarch/base";
 import type { ImageStore, NodeRuntime } from "@triarch/cri";
-import { hasCommand, importMarkerName, localImage } from "@triarch/machine/internal";
+import { hasCommand, importMarkerName, localImage } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { SerialTask } from "../model/serial-task.ts";
 import type { ImageFolder } from "./image-folder.ts";
 import { ImageList } from "./image-list.ts";

@@ -3,7 +3,7 @@ import { addAbortListener } from "node:events";
 import { join } from "node:path";
 import { base64Bytes, type Pod, type Secret, type ServiceAccount } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { RegistryCredentials } from "@triarch/cri";
 import type { Platform } from "@triarch/platform";
 import { orUndefined } from "../containers/config-source.ts";

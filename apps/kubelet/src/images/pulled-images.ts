@@ -1,7 +1,7 @@
 // The images that this kubelet brought to the machine. They are the only ones that it ever removes.
-import { serialQueue } from "@triarch/base";
+import { BoundedMap, serialQueue } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { NodeImages } from "./node-images.ts";
 
@@ -19,7 +19,7 @@ export class PulledImages {
   readonly #file: string;
   readonly #node: NodeImages | undefined;
   /** Image ids by reference, least recently used first. */
-  readonly #ids = new Map<string, string>();
+  readonly #ids = new BoundedMap<string, string>(entriesMax);
   readonly #serially = serialQueue();
 
   constructor(platform: Platform, runtime: NodeRuntime, file: string, node?: NodeImages) {
@@ -43,7 +43,6 @@ export class PulledImages {
     // The tag moved, so the image that it left can be found only by its id.
     if (previousId !== undefined && previousId !== id) this.#ids.set(previousId, previousId);
     this.#ids.set(image, id);
-    if (this.#ids.size > entriesMax) this.#ids.delete(this.#ids.keys().next().value ?? "");
     await this.#save();
   }
 

@@ -2,9 +2,16 @@
 import { addAbortListener } from "node:events";
 import { messageOf } from "@triarch/base";
 import { digestAlias, type ImageStore, type NodeRuntime } from "@triarch/cri";
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import { imageArchive, planPull, RegistryError, RegistrySession, resolveImage } from "@triarch/registries";
+import {
+  currentDigest,
+  imageArchive,
+  planPull,
+  RegistryError,
+  RegistrySession,
+  resolveImage,
+} from "@triarch/registries";
 import type { PullPlan, Registries, ResolvedImage, Source } from "@triarch/registries";
 import { loadArchive, untilVisible } from "./load-archive.ts";
 import { withRemedy } from "./pull-remedy.ts";
@@ -54,7 +61,7 @@ export class RegistryPuller {
   }
 
   async #pullFrom(source: Source, plan: PullPlan, { credentialsFor, succeededWith, signal }: Pull): Promise<string> {
-    const { registries, architecture } = this.#options;
+    const { registries } = this.#options;
     // Without a dot or a port, the host would be taken for a user of Docker Hub, and get that registry's secrets.
     const isNameable = /[.:]|^localhost$/.test(source.host);
     const given = isNameable ? await credentialsFor(`${source.host}/${source.repository}`) : [];
@@ -62,10 +69,7 @@ export class RegistryPuller {
     for (const credentials of source.auth === undefined && given.length > 0 ? given : [...given, source.auth]) {
       using session = new RegistrySession(this.#platform, { registries, source, credentials, signal });
       try {
-        const image = await resolveImage(session, { version: plan.version, architecture });
-        const id = await this.#inTurn(`${plan.name}@${image.digest}`, signal, () =>
-          this.#store(session, image, plan, signal),
-        );
+        const id = await this.#provide(session, plan, signal);
         succeededWith?.(credentials);
         return id;
       } catch (error) {
@@ -74,6 +78,25 @@ export class RegistryPuller {
       }
     }
     throw new Error(`${new URL(source.url).origin}: ${withRemedy(messageOf(cause), source.host)}`, { cause });
+  }
+
+  /** The manifest is read only for an image that the node lacks, because registries ration that. */
+  async #provide(session: RegistrySession, plan: PullPlan, signal: AbortSignal): Promise<string> {
+    let image: ResolvedImage | undefined;
+    const resolve = async (): Promise<ResolvedImage> =>
+      (image ??= await resolveImage(session, { version: plan.version, architecture: this.#options.architecture }));
+    const digest = (await currentDigest(session, plan.version)) ?? (await resolve()).digest;
+    return this.#inTurn(
+      `${plan.name}@${digest}`,
+      signal,
+      async () => (await this.#storedId(namesOf(plan, digest))) ?? this.#store(session, await resolve(), plan, signal),
+    );
+  }
+
+  /** Undefined unless all names refer to one image. */
+  async #storedId(names: readonly string[]): Promise<string | undefined> {
+    const ids = await Promise.all(names.map((name) => this.#options.runtime.imageId(name)));
+    return new Set(ids).size === 1 ? ids[0] : undefined;
   }
 
   /** Replicas that start together download their image once. Each has shown its own credentials by now. */
@@ -88,12 +111,10 @@ export class RegistryPuller {
   }
 
   async #store(session: RegistrySession, image: ResolvedImage, plan: PullPlan, signal: AbortSignal): Promise<string> {
-    const { runtime, store } = this.#options;
-    const names = [`${plan.name}@${image.digest}`, ...(plan.isByDigest ? [] : [`${plan.name}:${plan.version}`])];
-    const storedId = async (): Promise<string | undefined> => {
-      const ids = await Promise.all(names.map((name) => runtime.imageId(name)));
-      return new Set(ids).size === 1 ? ids[0] : undefined;
-    };
+    const { store } = this.#options;
+    const names = namesOf(plan, image.digest);
+    const storedId = (): Promise<string | undefined> => this.#storedId(names);
+    // A mirror that converts manifests may have announced another digest.
     const present = await storedId();
     if (present !== undefined) return present;
     const format = store.archiveFormat;
@@ -110,4 +131,8 @@ export class RegistryPuller {
     if (id === undefined) throw new Error("the runtime does not have the image after loading it");
     return id;
   }
+}
+
+function namesOf({ name, version, isByDigest }: PullPlan, digest: string): readonly string[] {
+  return [`${name}@${digest}`, ...(isByDigest ? [] : [`${name}:${version}`])];
 }

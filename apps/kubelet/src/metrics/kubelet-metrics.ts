@@ -1,8 +1,8 @@
 // What the kubelet measures about its own work, under the names and buckets of Kubernetes' kubelet.
 import type { Clock } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import type { PodCgroups } from "@triarch/machine/internal";
-import { Counter, exponentialBuckets, Histogram, type Registry } from "@triarch/telemetry/internal";
+import type { PodCgroups } from "@triarch/machine";
+import { Counter, exponentialBuckets, Histogram, type Registry } from "@triarch/telemetry";
 import { PodMetrics, probeMetrics, type PodFamilies } from "./pod-metrics.ts";
 import { timedCalls } from "./timed-calls.ts";
 

@@ -2,7 +2,7 @@
 import type { Pod, PodStatus } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { ContainerRecord } from "@triarch/cri";
-import { Buckets, familyText, labelText, sampleText, type Counter, type Histogram } from "@triarch/telemetry/internal";
+import { Buckets, familyText, labelText, sampleText, type Counter, type Histogram } from "@triarch/telemetry";
 import { uidOf } from "../model/pod-containers.ts";
 
 const probeBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -9,11 +9,10 @@ import {
   volumeFolder,
 } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Timers } from "@triarch/base";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { Lister } from "@triarch/informer/internal";
+import { ApiError, type KubeClient, type Lister, resourceRefs } from "@triarch/client";
 import type { ContainerRuntime } from "@triarch/cri";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { NodeImages } from "../images/node-images.ts";
 import { SerialTask } from "../model/serial-task.ts";
 import type { SyncHealth } from "../model/sync-health.ts";

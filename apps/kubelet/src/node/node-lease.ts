@@ -1,10 +1,9 @@
 // The node's Lease: its small, frequent heartbeat.
 import { type Lease, microTimeText, type Node, type OwnerReference } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock } from "@triarch/base";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { Lister } from "@triarch/informer/internal";
+import { ApiError, type KubeClient, type Lister, resourceRefs } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 const namespace = "kube-node-lease";
 /** A stuck attempt must leave time for others within the node monitor's grace period of 40 s. */

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { NodeStatus } from "@triarch/apimachinery";
 import { messageOf, type Timers } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { SerialTask } from "../model/serial-task.ts";
 
 export interface RuntimeHandlersOptions {

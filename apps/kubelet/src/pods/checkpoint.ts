@@ -3,7 +3,7 @@
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { NodeDirectories } from "../volumes/node-directories.ts";
 import type { VolumePath } from "../volumes/volume-plugin.ts";
 import { uidOf } from "../model/pod-containers.ts";

@@ -1,10 +1,10 @@
 // Shows the gate (ADR 23) that this node could confirm the end of a pod: its kubelet reaches both the API and the runtime.
 import type { Pod } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import { challengeCondition, conditionOf } from "@triarch/failover";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 interface Options {
   readonly client: Pick<KubeClient, "patch">;

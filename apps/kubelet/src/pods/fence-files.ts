@@ -9,7 +9,7 @@ import {
   type Permit,
   type PodChoices,
 } from "@triarch/failover";
-import { copyOf, LiveFiles, removeLiveFiles, WriteBehind } from "@triarch/machine/internal";
+import { copyOf, LiveFiles, removeLiveFiles, WriteBehind } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 export class FenceFiles {

@@ -2,9 +2,9 @@
 // before the runtime, and Docker would kill them after 10 s. Their guard keeps its lease until they have exited.
 import { messageOf } from "@triarch/base";
 import type { NodeRuntime } from "@triarch/cri";
-import { removeScopeOrder, stopScopesAfterOwnService, tryCommand } from "@triarch/machine/internal";
+import { removeScopeOrder, stopScopesAfterOwnService, tryCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 const queryTimeoutMs = 5_000;
 

@@ -1,5 +1,5 @@
 // Sends the node's reports to the API server's holder records.
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { holderReportPath, type HolderReport, type HolderResponse } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 import type { HolderKey } from "./holder-key.ts";

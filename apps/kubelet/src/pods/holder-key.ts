@@ -1,11 +1,11 @@
 // The secret that tells this machine from an earlier or later one of its name (ADR 23).
 import { join } from "node:path";
-import { holderIdOf } from "@triarch/auth/internal";
+import { holderIdOf } from "@triarch/auth";
 import { messageOf } from "@triarch/base";
 import { holderKeyFile } from "@triarch/failover";
-import { readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
+import { readOptionalFile, writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 interface Options {
   readonly dataDir: string;

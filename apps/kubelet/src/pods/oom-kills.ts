@@ -2,7 +2,7 @@
 // runtime has read its counter. The pod's cgroup outlives the container and, on cgroup v2, counts the kills below it.
 import type { Pod } from "@triarch/apimachinery";
 import { exitReasonOf, type ContainerRecord } from "@triarch/cri";
-import type { PodCgroups } from "@triarch/machine/internal";
+import type { PodCgroups } from "@triarch/machine";
 import { statusNamed, uidOf } from "../model/pod-containers.ts";
 
 const oomKilled = "OOMKilled";

@@ -1,12 +1,12 @@
 // No container starts at an address to which another pod's Service may send requests. After a reboot or a restore, the
 // API still shows the addresses of pods that have no sandbox, and the network's own state does not have them.
-import type { Pod } from "@triarch/apimachinery";
+import { isReady, type Pod } from "@triarch/apimachinery";
 import { messageOf, serialQueue } from "@triarch/base";
 import type { AddressReservations } from "@triarch/cni";
 import type { ContainerRuntime, Sandbox, SandboxConfig } from "@triarch/cri";
-import type { Informer } from "@triarch/informer/internal";
+import type { Informer } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { AddressClaims } from "../model/address-claims.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import { SerialTask } from "../model/serial-task.ts";
@@ -147,8 +147,4 @@ export class PodAddresses {
   #nowMs(): number {
     return this.#platform.clock.monotonicMs();
   }
-}
-
-function isReady({ status }: Pod): boolean {
-  return status?.conditions?.some(({ type, status: value }) => type === "Ready" && value === "True") === true;
 }

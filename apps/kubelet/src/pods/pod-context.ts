@@ -1,12 +1,11 @@
 // What the workers of all pods share.
 import type { Node, Pod, Service } from "@triarch/apimachinery";
 import type { Clock, Timers } from "@triarch/base";
-import type { EventRecorder, KubeClient } from "@triarch/client/internal";
+import type { EventRecorder, KubeClient, Lister } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
-import type { Lister } from "@triarch/informer/internal";
-import type { PodCgroups } from "@triarch/machine/internal";
+import type { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { PodAdmission } from "../admission/pod-admission.ts";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";

@@ -2,7 +2,7 @@
 // permits it, and stops them when it does not, as the guard itself does.
 import { timeText, type PersistentVolume, type Pod } from "@triarch/apimachinery";
 import { messageOf, type Timer } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { type KubeClient, objectKey, resourceRefs, type SharedInformer } from "@triarch/client";
 import type { ContainerRecord, NodeRuntime } from "@triarch/cri";
 import {
   exclusiveClaims,
@@ -17,10 +17,9 @@ import {
   type Permit,
   type PodChoice,
 } from "@triarch/failover";
-import { objectKey, type SharedInformer } from "@triarch/informer/internal";
-import { bootIdOf, signalPodProcesses } from "@triarch/machine/internal";
+import { bootIdOf, signalPodProcesses } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { graceSecondsOf, isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { FenceChallenges } from "./fence-challenges.ts";
 import { FenceFiles } from "./fence-files.ts";

@@ -3,8 +3,8 @@
 import type { PersistentVolume, Pod } from "@triarch/apimachinery";
 import { backoffDelayMs, messageOf } from "@triarch/base";
 import { allowsOnePod, claimsOf, hasSingleWriter, mayNeedHolder, type PodName } from "@triarch/failover";
-import { objectKey, type Lister } from "@triarch/informer/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { objectKey, type Lister } from "@triarch/client";
+import type { Logger } from "@triarch/telemetry";
 import { isStatic, uidOf } from "../model/pod-containers.ts";
 import { SerialTask } from "../model/serial-task.ts";
 import { HolderClient, type HolderClientOptions } from "./holder-client.ts";

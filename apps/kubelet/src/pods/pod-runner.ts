@@ -1,7 +1,7 @@
 // Executes the plans of one pod, and holds what they leave behind for the next plan and the status.
 import type { Pod, RuntimeClass } from "@triarch/apimachinery";
 import { assertNever, messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import type { ContainerRecord, PodRecord, Sandbox } from "@triarch/cri";
 import { rejectReservedPorts } from "../admission/reserved-ports.ts";
 import { rejectUnsupported, UnsupportedFieldError } from "../admission/unsupported-fields.ts";

@@ -2,10 +2,9 @@
 // Only each pod's newest status is queued, at most one request per pod is in flight, and an unchanged status is not
 // sent.
 import { deepEqual, type JsonObject, type Pod, type PodStatus } from "@triarch/apimachinery";
-import { ApiError, resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { createWorkQueue, type WorkQueue } from "@triarch/informer/internal";
+import { ApiError, createWorkQueue, type KubeClient, resourceRefs, type WorkQueue } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { isStatic, isTerminal, uidOf } from "../model/pod-containers.ts";
 import { resizeConditions } from "./pod-status.ts";
 

@@ -1,13 +1,18 @@
-// One call of grpc.health.v1.Health/Check. Both messages have a single field, so they are encoded here.
-import { once } from "node:events";
-import type { IncomingHttpHeaders } from "node:http2";
-import { encodeFrame, FrameDecoder, grpcCodes, statusOf, type FrameFailure } from "@triarch/grpc-framing";
+// One call of grpc.health.v1.Health/Check.
+import { messageOf } from "@triarch/base";
+import { GrpcClient, GrpcError, grpcCodes, method } from "@triarch/grpc";
 import type { Platform } from "@triarch/platform";
+import { field, message } from "@triarch/protobuf";
 import { probeUserAgent } from "./user-agent.ts";
 
+const check = method(
+  "/grpc.health.v1.Health/Check",
+  message({ service: field.string(1) }),
+  message({ status: field.integer(1) }),
+);
 const statusNames = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
 /** The default of Go's gRPC client, which Kubernetes' kubelet uses. */
-const messageBytesMax = 4 * 1024 * 1024;
+const responseBytesMax = 4 * 1024 * 1024;
 
 /** @throws Error unless the service reports SERVING */
 export async function grpcCheck(
@@ -16,45 +21,21 @@ export async function grpcCheck(
   service: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const session = platform.network.connectHttp2(`http://${authority}`, {});
-  // The request fails with the same error.
-  session.on("error", () => undefined);
+  const client = new GrpcClient({
+    name: authority,
+    timers: platform.timers,
+    headers: { "user-agent": probeUserAgent },
+    responseBytesMax,
+    connect: () => platform.network.connectHttp2(`http://${authority}`, {}),
+  });
   try {
-    const headers = { "content-type": "application/grpc", te: "trailers", "user-agent": probeUserAgent };
-    const path = "/grpc.health.v1.Health/Check";
-    const call = session.request({ ":method": "POST", ":path": path, ...headers }, { signal });
-    let metadata: IncomingHttpHeaders = {};
-    const decoder = new FrameDecoder(messageBytesMax, frameError);
-    let response: Uint8Array | undefined;
-    const merge = (more: IncomingHttpHeaders): unknown => (metadata = { ...metadata, ...more });
-    call.on("response", merge).on("trailers", merge);
-    call.on("data", (chunk: Buffer) => {
-      try {
-        response ??= decoder.push(chunk)[0];
-      } catch (error) {
-        call.destroy(error as Error);
-      }
-    });
-    call.end(requestFrame(service));
-    await once(call, "close", { signal });
-    const { code, message = "" } = statusOf(metadata) ?? {};
-    if (code !== grpcCodes.ok) throw new Error(`health rpc failed with code ${String(code)} ${message}`.trim());
-    // Field 1 is a varint. An empty message means UNKNOWN.
-    const status = statusNames[response?.[0] === 0x08 ? (response[1] ?? 0) : 0];
-    if (status !== "SERVING") throw new Error(`service unhealthy (responded with "${status}")`);
+    const { status } = await client.call(check, { service }, { signal });
+    const name = statusNames[status] ?? status;
+    if (name !== "SERVING") throw new Error(`service unhealthy (responded with "${name}")`);
+  } catch (error) {
+    if (!(error instanceof GrpcError) || error.code === grpcCodes.unavailable) throw error;
+    throw new Error(`health rpc failed with code ${error.code} ${messageOf(error)}`, { cause: error });
   } finally {
-    session.destroy();
+    client.close();
   }
-}
-
-function frameError(failure: FrameFailure): Error {
-  const problem = failure.code === "compressed" ? "is compressed" : `of ${failure.sizeBytes} bytes is too large`;
-  return new Error(`health rpc failed: the response ${problem}`);
-}
-
-function requestFrame(service: string): Uint8Array {
-  const name = Buffer.from(service);
-  const length: number[] = [];
-  for (let rest = name.length; rest > 0; rest >>>= 7) length.push(rest > 0x7f ? (rest & 0x7f) | 0x80 : rest);
-  return name.length === 0 ? encodeFrame() : encodeFrame(Uint8Array.of(0x0a, ...length), name);
 }

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { ContainerProcess, NodeRuntime } from "@triarch/cri";
-import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine/internal";
+import { cgroupName, KernelStats, parentCgroup, type CgroupPaths } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { containerNamed, statusNamed, uidOf } from "../model/pod-containers.ts";
 import { cadvisorMetrics, type MeasuredCgroup } from "./cadvisor-report.ts";

@@ -1,6 +1,6 @@
 // Cgroup and network statistics under cAdvisor's metric names and labels. Pure.
-import type { CgroupStats, CgroupValue, DeviceIo, InterfaceStats, TrafficStats } from "@triarch/machine/internal";
-import { familyText, labelText, sampleText, type Family } from "@triarch/telemetry/internal";
+import type { CgroupStats, CgroupValue, DeviceIo, InterfaceStats, TrafficStats } from "@triarch/machine";
+import { familyText, labelText, sampleText, type Family } from "@triarch/telemetry";
 
 /** A container, a pod (`container` is empty) or the machine (`id` is `/`). */
 export interface MeasuredCgroup {

@@ -1,7 +1,7 @@
 // Protects the node: enforces storage limits, frees disk space, reports pressure and evicts one pod in each round.
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { PulledImages } from "../images/pulled-images.ts";
 import { graceSecondsOf, isCritical, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";

@@ -1,5 +1,5 @@
 // The node's process ids. Each thread takes one.
-import type { PodCgroups } from "@triarch/machine/internal";
+import type { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { Level } from "./eviction-plan.ts";
 

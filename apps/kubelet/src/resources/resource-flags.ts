@@ -2,7 +2,7 @@
 import { messageOf, parseDurationMs } from "@triarch/base";
 import { InvalidArgumentError } from "commander";
 import { amounts, isQuantity, type Amounts } from "@triarch/apimachinery";
-import { durationFlag } from "@triarch/component/internal";
+import { durationFlag } from "@triarch/client";
 import { parseThresholds, type Threshold } from "./eviction-plan.ts";
 
 /** The most that a cgroup accepts. */

@@ -3,7 +3,7 @@ import type { StatsFs } from "node:fs";
 import type { Pod } from "@triarch/apimachinery";
 import { isFileName, type Clock } from "@triarch/base";
 import type { ContainerUsage, NodeRuntime } from "@triarch/cri";
-import type { PodCgroups } from "@triarch/machine/internal";
+import type { PodCgroups } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { isDiskMedium } from "../containers/huge-pages.ts";
 import { uidOf } from "../model/pod-containers.ts";

@@ -1,8 +1,8 @@
 // The kubelet's two listeners: its API on the node's address, and health and metrics on loopback.
-import { delegatedAuth } from "@triarch/auth/internal";
+import { delegatedAuth } from "@triarch/auth";
 import { utf8Text } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { HealthSlis, startHealthServer, type Registry } from "@triarch/telemetry/internal";
+import { HealthSlis, startHealthServer, type Registry } from "@triarch/telemetry";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import type { NodeAgent } from "../node/node-agent.ts";
 import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";

@@ -3,14 +3,14 @@
 import type { Server } from "node:https";
 import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:http";
 import type { TLSSocket } from "node:tls";
-import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth/internal";
+import { kubeletAttributes, type Credentials, type DelegatedAuth } from "@triarch/auth";
 import { messageOf } from "@triarch/base";
 import type { ContainerRuntime } from "@triarch/cri";
-import { limitConnections } from "@triarch/listener/internal";
+import { limitConnections } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
-import { createStreamingServer } from "@triarch/streaming/internal";
-import { trustEveryCa } from "@triarch/pki/internal";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import { createStreamingServer } from "@triarch/streaming";
+import { followTlsFiles, hasExpired, type TlsFiles, trustEveryCa } from "@triarch/pki";
+import type { Logger, Registry } from "@triarch/telemetry";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
 import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/usage-reports.ts";
@@ -19,7 +19,6 @@ import type { PathRunner } from "../volumes/isolation/isolated-files.ts";
 import { sendNodeLogs } from "./node-logs.ts";
 import { runningPods } from "./running-pods.ts";
 import { PodStreams } from "./streaming-target.ts";
-import { followTlsFiles, hasExpired, type TlsFiles } from "@triarch/pki/internal";
 
 export interface KubeletServerOptions {
   readonly host: string;

@@ -1,7 +1,7 @@
 // Gauges that are read from the kubelet's state on each scrape.
 import { X509Certificate } from "node:crypto";
 import type { Platform } from "@triarch/platform";
-import { Gauge, type Registry } from "@triarch/telemetry/internal";
+import { Gauge, type Registry } from "@triarch/telemetry";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import { allStatuses } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";

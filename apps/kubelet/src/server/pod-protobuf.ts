@@ -2,7 +2,7 @@
 // is too much memory for a node. Unlike that one, this writes only the fields that are present.
 import { isList, isObject, type JsonObject, type JsonValue, parseTime, type Pod } from "@triarch/apimachinery";
 import { concatBytes, utf8 } from "@triarch/base";
-import { field, message } from "@triarch/local-grpc";
+import { field, encodeField } from "@triarch/protobuf";
 import podMessages from "../generated/pod-messages.json" with { type: "json" };
 
 /** By type and field: `NUMBER SHAPE`. The number `2.1` is field 1 of a message in field 2, which JSON inlines. */
@@ -71,7 +71,7 @@ function scalarOf(number: number, shape: string, value: JsonValue): Uint8Array |
 }
 
 function nested(number: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  return message({ value: field.bytes(number) }).encode({ value: concatBytes(parts) });
+  return encodeField(field.optionalBytes(number), concatBytes(parts));
 }
 
 function text(number: number, value: string): Uint8Array {
@@ -79,5 +79,5 @@ function text(number: number, value: string): Uint8Array {
 }
 
 function integer(number: number, value: number): Uint8Array {
-  return message({ value: field.integer(number) }).encode({ value });
+  return encodeField(field.optionalInteger(number), value);
 }

@@ -1,16 +1,8 @@
 // The pod resources API, v1: monitoring agents and network plugins read which container has which device. There are no
 // exclusive CPUs, memory blocks or NUMA nodes to report.
 import type { Container, Pod } from "@triarch/apimachinery";
-import {
-  field,
-  grpcCodes,
-  handle,
-  type Handler,
-  type Init,
-  LocalGrpcError,
-  message,
-  method,
-} from "@triarch/local-grpc";
+import { grpcCodes, handle, type Handler, GrpcError, method } from "@triarch/grpc";
+import { field, type Init, message } from "@triarch/protobuf";
 import { allContainers, isTerminal } from "../model/pod-containers.ts";
 import type { PodContext } from "../pods/pod-context.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
@@ -53,7 +45,7 @@ export function podResourcesHandlers(pods: Pick<PodManager, "pods" | "find">, so
     handle(podResourcesMethods.get, ({ namespace, name }) => {
       const found = pods.find(namespace, name);
       if (found === undefined || isTerminal(found.status))
-        throw new LocalGrpcError(grpcCodes.notFound, `pod ${name} in namespace ${namespace} not found`);
+        throw new GrpcError(grpcCodes.notFound, `pod ${name} in namespace ${namespace} not found`);
       return { pod: resourcesOf(found, sources) };
     }),
     handle(podResourcesMethods.allocatable, () => ({

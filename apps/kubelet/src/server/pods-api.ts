@@ -2,8 +2,9 @@
 // connect. A pod is sent as the protobuf message of `v1.Pod`, with the status that this kubelet computed last.
 import type { Pod } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { field, grpcCodes, handle, type Handler, LocalGrpcError, message, method } from "@triarch/local-grpc";
+import { grpcCodes, handle, type Handler, GrpcError, method } from "@triarch/grpc";
 import type { Platform } from "@triarch/platform";
+import { field, message } from "@triarch/protobuf";
 import { uidOf } from "../model/pod-containers.ts";
 import { podEvents, type PodSource } from "./pod-events.ts";
 import { SocketApi } from "./socket-api.ts";
@@ -26,7 +27,7 @@ export class PodsApi extends SocketApi {
 
 function handlersOf(pods: PodSource, isSynced: () => boolean): readonly Handler[] {
   const prepare = async (): Promise<(pod: Pod) => Uint8Array> => {
-    if (!isSynced()) throw new LocalGrpcError(grpcCodes.failedPrecondition, "Kubelet is initializing");
+    if (!isSynced()) throw new GrpcError(grpcCodes.failedPrecondition, "Kubelet is initializing");
     return podEncoder();
   };
   return [
@@ -42,7 +43,7 @@ function handlersOf(pods: PodSource, isSynced: () => boolean): readonly Handler[
     handle(podsMethods.get, async ({ podUid }) => {
       const encode = await prepare();
       const pod = pods.localPod(podUid);
-      if (pod === undefined) throw new LocalGrpcError(grpcCodes.notFound, `pod with UID ${podUid} not found`);
+      if (pod === undefined) throw new GrpcError(grpcCodes.notFound, `pod with UID ${podUid} not found`);
       return { pod: encode(pod) };
     }),
     handle(podsMethods.watch, async function* (_request, signal) {
@@ -61,7 +62,7 @@ async function podEncoder(): Promise<(pod: Pod) => Uint8Array> {
       return encodePod(pod);
     } catch (cause) {
       // Only the manifest of a static pod can hold a value of the wrong type.
-      throw new LocalGrpcError(grpcCodes.internal, `failed to marshal pod ${uidOf(pod)}: ${messageOf(cause)}`, {
+      throw new GrpcError(grpcCodes.internal, `failed to marshal pod ${uidOf(pod)}: ${messageOf(cause)}`, {
         cause,
       });
     }

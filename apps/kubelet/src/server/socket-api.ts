@@ -1,6 +1,6 @@
 // A gRPC service for programs on the node, whose socket is restored if another program removes it.
 import { dirname } from "node:path";
-import { type GrpcServer, type Handler, serveGrpc } from "@triarch/local-grpc";
+import { type GrpcServer, type Handler, serveGrpc } from "@triarch/grpc";
 import type { Platform } from "@triarch/platform";
 
 export class SocketApi {

@@ -7,7 +7,7 @@ import {
   type PortRequest,
   StreamRefused,
   type StreamingTarget,
-} from "@triarch/streaming/internal";
+} from "@triarch/streaming";
 import type { PodManager } from "../pods/pod-manager.ts";
 
 interface PodName {

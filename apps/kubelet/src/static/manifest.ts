@@ -1,8 +1,9 @@
 // Turns a manifest file into a static pod, and a static pod into its mirror.
 import { hash } from "node:crypto";
-import { parse } from "yaml";
+import { parseDocument } from "yaml";
 import { dns1123Label, dns1123Subdomain, podRequests, type Node, type Pod } from "@triarch/apimachinery";
 import { decodeText } from "@triarch/base";
+import { findRepeatedKey, lineAt, pastingProblem } from "@triarch/config-file";
 import { rejectUnsupported } from "../admission/unsupported-fields.ts";
 import { allContainers, configAnnotations, uidOf } from "../model/pod-containers.ts";
 import { projectionsOf } from "../volumes/projected-files.ts";
@@ -12,7 +13,7 @@ import { projectionsOf } from "../volumes/projected-files.ts";
  * @throws Error naming what is wrong with the manifest
  */
 export function staticPod(file: Uint8Array, nodeName: string): Pod {
-  const manifest = parse(decodeText(file), quantitiesAsStrings, { version: "1.1", logLevel: "error" }) as Pod | null;
+  const manifest = parseManifest(decodeText(file));
   const { apiVersion, kind, metadata = {}, spec } = manifest ?? {};
   if (apiVersion !== "v1" || kind !== "Pod") throw new Error("it must hold one object with apiVersion v1 and kind Pod");
   if (!Array.isArray(spec?.containers) || spec.containers.length === 0) throw new Error("spec.containers is required");
@@ -31,6 +32,15 @@ export function staticPod(file: Uint8Array, nodeName: string): Pod {
   };
   validate(pod, name);
   return pod;
+}
+
+function parseManifest(text: string): Pod | null {
+  const document = parseDocument(text, { version: "1.1", logLevel: "error", uniqueKeys: false });
+  const [error] = document.errors;
+  if (error !== undefined) throw new Error(pastingProblem(text) ?? error.message, { cause: error });
+  const repeated = findRepeatedKey(document);
+  if (repeated !== undefined) throw new Error(`the key at line ${lineAt(text, repeated)} is repeated; keep one`);
+  return document.toJS({ reviver: quantitiesAsStrings }) as Pod | null;
 }
 
 export function mirrorPod(pod: Pod, node: Node): Pod {

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { messageOf, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { objectKey, splitKey, type Lister } from "@triarch/informer/internal";
+import { type KubeClient, type Lister, objectKey, resourceRefs, splitKey } from "@triarch/client";
+import { readUserFile } from "@triarch/config-file";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { configAnnotations, isMirror, uidOf } from "../model/pod-containers.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import { SerialTask } from "../model/serial-task.ts";
@@ -82,7 +82,7 @@ export class StaticPods {
         continue;
       }
       try {
-        const pod = staticPod(await this.#platform.files.readFile(join(directory, name)), nodeName);
+        const pod = staticPod(await readUserFile(join(directory, name), { platform: this.#platform }), nodeName);
         const twin = [...pods].find(([, other]) => objectKey(other) === objectKey(pod))?.[0];
         if (twin === undefined) pods.set(name, pod);
         else problems.set(name, `${twin} defines the same pod; remove one of the files`);

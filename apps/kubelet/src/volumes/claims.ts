@@ -1,6 +1,6 @@
 // Finds the PersistentVolume behind a pod's volume, and checks that this pod may use it here.
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod, Volume } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { matchesNodeSelector } from "@triarch/scheduling";
 import { ConfigError } from "../containers/config-source.ts";
 import { allContainers } from "../model/pod-containers.ts";

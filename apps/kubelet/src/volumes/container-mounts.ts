@@ -3,7 +3,7 @@ import { dirname, join, relative } from "node:path";
 import type { Container, Pod, VolumeMount } from "@triarch/apimachinery";
 import { lookupTable, confinedPath, decodeText } from "@triarch/base";
 import type { Device, Mount } from "@triarch/cri";
-import { mountOf } from "@triarch/machine/internal";
+import { mountOf } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { expand } from "../containers/expansion.ts";

@@ -6,8 +6,8 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { PersistentVolume } from "@triarch/apimachinery";
-import { confinedNames, isFileName } from "@triarch/base";
-import { removeMountedTree } from "@triarch/machine/internal";
+import { confinedNames, ignoreMissing, isFileName } from "@triarch/base";
+import { removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { exists } from "./existence.ts";
 import type { LocalPathAccess } from "./local-path-access.ts";
@@ -117,8 +117,4 @@ function withoutTime(entry: string): string {
 
 function ignoreFullDisk(error: NodeJS.ErrnoException): void {
   if (error.code !== "ENOSPC") throw error;
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -1,12 +1,12 @@
 // Measures volumes in child processes, so that a file system that hangs holds none of the kubelet's threads.
 import { basename, dirname } from "node:path";
-import { mountsBelow, runCommand, tryCommand } from "@triarch/machine/internal";
+import { mountsBelow, readCommand, tryCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { VolumeUsage } from "./volume-plugin.ts";
 
 /** The figures of the file system that holds the path. */
 export async function fileSystemUsage(platform: Platform, path: string): Promise<VolumeUsage> {
-  const figures = (await runCommand("stat", ["-f", "-c", "%S %b %f %a %c %d", "--", path], { platform }))
+  const figures = (await readCommand("stat", ["-f", "-c", "%S %b %f %a %c %d", "--", path], { platform }))
     .split(" ")
     .map(Number);
   const [blockBytes = 0, blocks = 0, freeBlocks = 0, availableBlocks = 0, inodes = 0, inodesFree = 0] = figures;

@@ -1,5 +1,5 @@
 // Files of variables that an init container writes and `fileKeyRef` reads.
-import { decodeText } from "@triarch/base";
+import { decodeText, ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { pinInside } from "./pinned-path.ts";
 import { ConfigError } from "../containers/config-source.ts";
@@ -12,10 +12,7 @@ export async function readEnvFile(
   volume: string,
   path: string,
 ): Promise<ReadonlyMap<string, string> | undefined> {
-  await using file = await pinInside(platform, volume, path, false).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-    return undefined;
-  });
+  await using file = await pinInside(platform, volume, path, false).catch(ignoreMissing);
   if (file === undefined) return undefined;
   if (!file.stats.isFile() || file.stats.size > fileBytesMax) {
     throw new ConfigError(`${path} must be a regular file of at most 1 MiB`);

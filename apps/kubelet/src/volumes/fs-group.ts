@@ -1,6 +1,7 @@
 // Gives a writable volume to the pod's fsGroup. Each plugin decides when.
 import { join } from "node:path";
 import type { PodSecurityContext } from "@triarch/apimachinery";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { pin, type PinnedFile } from "./pinned-path.ts";
 
@@ -23,10 +24,7 @@ export async function applyFsGroup(
 async function own(platform: Platform, file: PinnedFile, fsGroup: number): Promise<void> {
   if (file.stats.isSymbolicLink()) return;
   for (const name of file.stats.isDirectory() ? await platform.files.readdir(file.path) : []) {
-    await using child = await pin(platform, join(file.path, name)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return undefined;
-    });
+    await using child = await pin(platform, join(file.path, name)).catch(ignoreMissing);
     if (child !== undefined) await own(platform, child, fsGroup);
   }
   if (isOwned(file, fsGroup)) return;

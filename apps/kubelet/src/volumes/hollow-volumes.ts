@@ -1,7 +1,7 @@
 // A hollow kubelet mounts nothing, but its pods wait for the directories of their local-path volumes as real ones do.
 // It reads only its cache, and a pod without a claim costs nothing.
 import { claimNameOf, isLocalPathVolume, type PersistentVolume, type Pod } from "@triarch/apimachinery";
-import type { SharedInformer } from "@triarch/informer/internal";
+import type { SharedInformer } from "@triarch/client";
 import { ConfigError } from "../containers/config-source.ts";
 import type { LocalVolumes } from "./local-volumes.ts";
 import { neededVolumes, setUpFailure } from "./pod-volumes.ts";

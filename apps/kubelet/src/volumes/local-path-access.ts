@@ -1,6 +1,6 @@
 // Access to the folder of the local-path volumes. The folder, and each directory in it, may be a mount or a link to
 // another disk, which can hang on its own. The node examines them periodically, so those that are neither need no helper.
-import { isMountPoint } from "@triarch/machine/internal";
+import { isMountPoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { PathRunner } from "./isolation/isolated-files.ts";
 

@@ -11,17 +11,17 @@ import {
   volumeFolder,
   type Node,
   type PersistentVolume,
+  typedSettings,
+  type Settings,
 } from "@triarch/apimachinery";
 import { messageOf, type Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { createWorkQueue, type Informer } from "@triarch/informer/internal";
+import { createWorkQueue, type Informer, type KubeClient, resourceRefs } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { DeletedVolumes } from "./deleted-volumes.ts";
 import { HungPathError } from "./isolation/isolated-files.ts";
 import type { LocalVolumes } from "./local-volumes.ts";
 
-const defaultRetentionMs = 24 * 3_600_000;
 const expiryIntervalMs = 60_000;
 /** While a directory is missing. */
 const searchIntervalMs = 5_000;
@@ -37,7 +37,7 @@ export interface ReclaimerOptions {
   readonly recordClaims?: (volumes: readonly PersistentVolume[]) => Promise<void>;
   readonly volumeSubfolder?: string | undefined;
   readonly localVolumes: Pick<LocalVolumes, "follow" | "inspect">;
-  readonly deletedVolumeRetentionMs?: number | undefined;
+  readonly settings?: Settings | undefined;
   readonly volumes: Informer<PersistentVolume>;
   /** This node only. */
   readonly nodes: Informer<Node>;
@@ -51,7 +51,7 @@ export async function runLocalPathReclaimer(
 ): Promise<void> {
   const { volumes, nodes, nodeName, logger } = options;
   const queue = createWorkQueue({ platform });
-  options.localVolumes.follow(ownVolumes(options), () => queue.add(nodeName));
+  options.localVolumes.follow(() => queue.add(nodeName));
   volumes.onChange(({ object }) => localPathNode(object) === nodeName && queue.add(nodeName));
   // The report differs from the last one written after a restore, and while the cache lags behind that write.
   nodes.onChange((event) => {
@@ -145,7 +145,8 @@ async function report(
 }
 
 async function expire(options: ReclaimerOptions): Promise<void> {
-  const { deletedVolumes, clock, logger, deletedVolumeRetentionMs = defaultRetentionMs } = options;
+  const { deletedVolumes, clock, logger, settings = {} } = options;
+  const { deletedVolumeRetentionMs } = typedSettings(settings);
   const removed = await deletedVolumes.removeWhile((atMs) => atMs + deletedVolumeRetentionMs <= clock.nowMs());
   if (removed.length > 0) logger.info({ volumes: removed }, "removed deleted volumes after their retention period");
 }

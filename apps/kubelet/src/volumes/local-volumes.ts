@@ -7,11 +7,10 @@ import {
   folderOfVolume,
   localPath,
   localPathNode,
-  parseTime,
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import { confinedNames, isFileName, serialQueue } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../containers/config-source.ts";
 import { exists } from "./existence.ts";
@@ -27,28 +26,20 @@ export interface LocalVolumesOptions {
 /** For the provisioner to withdraw a request: about 6 s in all. The pod's set-up is repeated after that. */
 const withdrawalDelaysMs = [25, 50, 100, 200, 400, 800, 1_600, 3_200];
 /** With more, no volume counts as unused. */
-const maybeUsedMax = 10_000;
 
 export class LocalVolumes {
   readonly #platform: Platform;
   readonly #options: LocalVolumesOptions;
-  readonly #startedAtMs: number;
   readonly #serially = serialQueue();
-  /** The uids of the volumes without a state that existed at the start, or whose directory has been seen since. */
-  readonly #maybeUsed = new Set<string>();
-  #hasListed = false;
   #onNews: () => void = () => undefined;
 
   constructor(platform: Platform, options: LocalVolumesOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#startedAtMs = platform.clock.nowMs();
   }
 
-  /** @param existing the node's volumes in the first list. @param onNews called when the Node's report may be outdated */
-  follow(existing: readonly PersistentVolume[], onNews: () => void): void {
-    for (const volume of existing) this.#noteUse(volume);
-    this.#hasListed = true;
+  /** @param onNews called when the Node's report may be outdated */
+  follow(onNews: () => void): void {
     this.#onNews = onNews;
   }
 
@@ -64,7 +55,6 @@ export class LocalVolumes {
         if (!(await this.#options.directories.volumeRoots.create(dirname(path)))) return "missing";
         await this.#options.directories.onLocalPath(path, (platform) => this.#create(platform, path));
       }
-      this.#noteUse(volume);
       return "found";
     });
   }
@@ -104,21 +94,9 @@ export class LocalVolumes {
     return isSame && localPathNode(current) === this.#options.nodeName;
   }
 
-  /**
-   * A provisioner of an earlier release, as during an upgrade, makes no request. Its volume is empty if it was made for
-   * its present claim while this kubelet ran, and has had no directory since. Earlier hollow kubelets stored nothing.
-   */
-  #isUnused({ metadata = {}, spec }: PersistentVolume): boolean {
-    const { name, uid = "", creationTimestamp = "", annotations } = metadata;
-    if (annotations?.[localPath.restoreAnnotation] !== undefined) return false;
-    if (this.#options.isHollow) return true;
-    const isNew = name === `pvc-${spec?.claimRef?.uid}` && (parseTime(creationTimestamp) ?? 0) >= this.#startedAtMs;
-    return isNew && this.#hasListed && this.#maybeUsed.size < maybeUsedMax && !this.#maybeUsed.has(uid);
-  }
-
-  #noteUse(volume: PersistentVolume): void {
-    if (directoryStateOf(volume) === undefined && this.#maybeUsed.size < maybeUsedMax)
-      this.#maybeUsed.add(volume.metadata?.uid ?? "");
+  /** A volume that 0.4.0 or earlier stored has no state. The hollow kubelets of that time kept no directory for it. */
+  #isUnused({ metadata }: PersistentVolume): boolean {
+    return this.#options.isHollow === true && metadata?.annotations?.[localPath.restoreAnnotation] === undefined;
   }
 
   /** It appears with its mode, and is on disk before it is reported: after that, nothing would create it again. */

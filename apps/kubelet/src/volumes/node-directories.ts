@@ -5,12 +5,13 @@
 //   local-path-folders/ links to the volumes that are elsewhere; see volume-roots.ts
 //   nfs/UID/NAME        mounted NFS volumes
 //   pod-directories/UID an empty record of a directory in /var/lib/kubelet/pods; see pod-directories.ts
+//   arrived-volumes/UID an empty record that the files of a moved volume were found; see plugins/moved-volumes.ts
 //   kubelet/            sockets and mounts of CSI drivers, unless the node has /var/lib/kubelet; see plugin-directory.ts
 //   seccomp/            profiles that the operator provides
 // NFS and CSI volumes are mounted outside pods/, so that removing a pod's directory cannot reach their data.
 import { join, resolve } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
-import { mountTmpfs, removeMountedTree } from "@triarch/machine/internal";
+import { mountTmpfs, removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { HungPathError, type PathRunner } from "./isolation/isolated-files.ts";
 import { localPathAccess, type LocalPathAccess } from "./local-path-access.ts";
@@ -60,6 +61,11 @@ export class NodeDirectories {
       },
     );
     await this.mountMemory();
+  }
+
+  /** @throws PathError unless the PersistentVolume's uid is a single file name */
+  arrivedVolume(uid: string): string {
+    return confinedNames(this.root, "arrived-volumes", uid);
   }
 
   /** @returns whether it was not mounted */

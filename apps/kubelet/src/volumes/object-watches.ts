@@ -2,10 +2,9 @@
 // and Secrets than those of its pods.
 import type { Pod } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { createInformer } from "@triarch/informer/internal";
+import { createInformer, type KubeClient, resourceRefs } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { bundleSelector } from "./certificates/trust-bundles.ts";
 import { projectionsOf } from "./projected-files.ts";
 

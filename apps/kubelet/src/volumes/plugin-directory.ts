@@ -8,7 +8,7 @@
 // Users' data is mounted here, so nothing in it is ever removed recursively.
 import { basename, join, normalize, resolve } from "node:path";
 import { serialQueue } from "@triarch/base";
-import { hostNames, makeSharedMount } from "@triarch/machine/internal";
+import { hostNames, makeSharedMount } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 export const standardRoot = hostNames.kubeletRoot;

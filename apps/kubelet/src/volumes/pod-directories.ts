@@ -9,7 +9,7 @@
 // I2. While a pod has a directory, the data directory has its record, so a later kubelet or `triarch down` finds it.
 import { dirname, join } from "node:path";
 import { confinedNames, isFileName } from "@triarch/base";
-import { bindMount, isMountPoint, unmountBelow } from "@triarch/machine/internal";
+import { bindMount, isMountPoint, unmountBelow } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { uidOf } from "../model/pod-containers.ts";
 import type { PathRunner } from "./isolation/isolated-files.ts";

@@ -1,7 +1,7 @@
 // The volumes of one pod: sets each up once through its plugin, keeps it current, and tears it down.
 import { claimNameOf, type Node, type Pod, type Volume } from "@triarch/apimachinery";
 import { messageOf, serialQueue } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { ConfigError } from "../containers/config-source.ts";
 import { uidOf } from "../model/pod-containers.ts";
 import { readBoundClaim, usesOf, type BoundClaim } from "./claims.ts";

@@ -1,6 +1,7 @@
 // The bind mounts of subPaths, in `pods/UID/subpaths/CONTAINER/INDEX`.
 import { dirname, join } from "node:path";
-import { bindMount, removeMountedTree, unmountBelow } from "@triarch/machine/internal";
+import { ignoreMissing } from "@triarch/base";
+import { bindMount, removeMountedTree, unmountBelow } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { pinInside } from "./pinned-path.ts";
 
@@ -38,8 +39,4 @@ export async function removeAllSubPaths(platform: Platform, folder: string): Pro
   if (containers === undefined) return;
   for (const name of containers) await removeSubPaths(platform, join(folder, name));
   await platform.files.rmdir(folder);
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

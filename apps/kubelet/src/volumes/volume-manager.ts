@@ -2,10 +2,9 @@
 import { resolve } from "node:path";
 import type { Node, PersistentVolume } from "@triarch/apimachinery";
 import type { Clock, Rng, Timers } from "@triarch/base";
-import type { EventRecorder, KubeClient } from "@triarch/client/internal";
-import type { Informer } from "@triarch/informer/internal";
+import type { EventRecorder, Informer, KubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import { Registry, type Logger } from "@triarch/telemetry/internal";
+import { Registry, type Logger } from "@triarch/telemetry";
 import type { ConfigSource } from "../containers/config-source.ts";
 import type { NodeFacts } from "../containers/downward-api.ts";
 import { SerialTask } from "../model/serial-task.ts";
@@ -19,6 +18,7 @@ import type { ObjectWatches } from "./object-watches.ts";
 import { PluginDirectory, pluginRootOf } from "./plugin-directory.ts";
 import { emptyDirPlugin } from "./plugins/empty-dir.ts";
 import { imagePlugin } from "./plugins/image.ts";
+import { awaitingMovedFiles } from "./plugins/moved-volumes.ts";
 import { nfsPlugin } from "./plugins/nfs.ts";
 import { hostPathPlugin, localPathPlugin, localPlugin } from "./plugins/node-paths.ts";
 import { projectedPlugins } from "./plugins/projected.ts";
@@ -85,13 +85,15 @@ export class VolumeManager {
     });
     options.nodes.onChange(({ type }) => type === "added" && this.#csi.nodeAdded());
     const logDir = resolve(options.logDir ?? "/var/log");
+    const privateLogDir = logDir.startsWith(`${resolve(directories.root)}/`) ? logDir : undefined;
     this.certificates = new NodeCertificates(platform, { ...options, registry });
     const plugins = [
       ...projectedPlugins(platform, directories, { source, certificates: this.certificates, node }),
       imagePlugin(platform, directories),
       localPathPlugin(platform, options.localVolumes),
-      localPlugin(platform),
-      hostPathPlugin(pluginDirectory, logDir.startsWith(`${resolve(directories.root)}/`) ? logDir : undefined),
+      ...[localPlugin(platform), hostPathPlugin(pluginDirectory, privateLogDir)].map((plugin) =>
+        awaitingMovedFiles(platform, directories, plugin),
+      ),
       nfsPlugin(platform, directories, options.nfsHelper),
       this.#csi,
       emptyDirPlugin(platform, directories, node),

@@ -1,5 +1,5 @@
 // The kubelet's volume metrics, under Kubernetes' names.
-import { Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
+import { Gauge, Histogram, type Registry } from "@triarch/telemetry";
 import type { VolumeUsage } from "./volume-plugin.ts";
 
 /** Starts a timer. The operation is recorded when the result is called. */

@@ -6,7 +6,7 @@ import { basename, dirname, join } from "node:path";
 import { folderOfVolume, isVolumeFolder, volumeFolder, type PersistentVolume } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { ConfigError } from "../containers/config-source.ts";
 import { DeletedVolumes } from "./deleted-volumes.ts";
 import { exists } from "./existence.ts";

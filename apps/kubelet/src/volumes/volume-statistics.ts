@@ -1,7 +1,7 @@
 // Counts the volumes of the node's pods, and measures each that has statistics about once a minute.
 import { claimNameOf, timeText, type PersistentVolume } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { uidOf } from "../model/pod-containers.ts";
 import { neededVolumes, type VolumeHost } from "./pod-volumes.ts";
 import type { ClaimUsage, VolumeCounts } from "./volume-metrics.ts";

@@ -3,8 +3,8 @@ import { readlink } from "node:fs/promises";
 import { cpus, hostname } from "node:os";
 import t from "tap";
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { waitFor } from "@triarch/time";
+import { resourceRefs } from "@triarch/client";
+import { waitFor } from "@triarch/test-support";
 import { idle, mainStatus, namespace, podsOn, shell } from "../support/pods.ts";
 import { podGone, sessionRuntime, startTestNode } from "../support/test-node.ts";
 

@@ -1,10 +1,10 @@
 // CSI volumes in real containers, with a driver in this process.
 import { join } from "node:path";
 import t from "tap";
-import { resourceRefs } from "@triarch/client/internal";
-import { mountsBelow } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { mountsBelow } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { driverName, startDriver } from "../support/csi-driver.ts";
 import { namespace, podsOn } from "../support/pods.ts";
 import { sessionRuntime, startTestNode } from "../support/test-node.ts";

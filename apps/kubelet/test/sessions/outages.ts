@@ -8,11 +8,11 @@ import { join } from "node:path";
 import t from "tap";
 import { decodeProtobuf, inEnvelope } from "@triarch/api";
 import type { Node, Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { GrpcClient } from "@triarch/local-grpc";
-import { localImage, unmountBelow } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { localImage, unmountBelow } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
+import { socketClient } from "@triarch/grpc";
 import { podsMethods } from "../../src/server/pods-api.ts";
 import { idle, mainStatus, namespace, podsOn } from "../support/pods.ts";
 import { removeContainers } from "../support/session.ts";
@@ -79,7 +79,7 @@ t.test("without the API, the Pods API reports that a pod is no longer ready", as
   };
   const container = { readinessProbe, volumeMounts: [{ name: "work", mountPath: "/work" }] };
   const { metadata } = await pods.start("probed", idle, container, { volumes: [{ name: "work", emptyDir: {} }] });
-  const local = new GrpcClient(join(node.dataDir, "kubelet/pods-api/pods-api.sock"));
+  const local = socketClient(join(node.dataDir, "kubelet/pods-api/pods-api.sock"));
   t.teardown(() => local.close());
   const events = local.stream(podsMethods.watch, {}, { timeoutMs: 60_000 });
   const eventWhere = async (holds: (type: number, pod: Pod) => boolean): Promise<void> => {

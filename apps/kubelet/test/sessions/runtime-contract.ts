@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import t from "tap";
-import { dockerClient, ensureLocalImage } from "@triarch/machine/internal";
+import { dockerClient, ensureLocalImage } from "@triarch/machine";
 import { createDockerRuntime } from "@triarch/runtime-docker";
 import { checkProcessContract, checkRuntimeContract, sandboxConfig } from "../support/runtime-contract.ts";
 import { connectRuntime } from "../support/session-runtime.ts";

@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { findCniPluginDir } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { findCniPluginDir } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { criPluginDirs, removeCriPods } from "@triarch/runtime-cri";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { podsOn } from "../support/pods.ts";
 import { criEndpoint, sessionRuntime, startTestNode } from "../support/test-node.ts";
 

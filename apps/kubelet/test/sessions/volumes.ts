@@ -4,10 +4,10 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { localPath, volumeDirectory, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { localImage, mountsBelow } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { localImage, mountsBelow } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { namespace, podsOn, shell } from "../support/pods.ts";
 import { sessionRuntime, startTestNode } from "../support/test-node.ts";
 

@@ -1,9 +1,9 @@
 // A standalone API server in the test's thread. Its store is in memory, and outlives a stop.
 import { systemClock } from "@triarch/base";
-import { memoryStore } from "@triarch/etcd-server/internal";
-import { serveApi, standaloneMaster } from "@triarch/kube-apiserver/internal";
+import { memoryStore } from "@triarch/etcd-server";
+import { serveApi, standaloneServer } from "@triarch/kube-apiserver";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger, Registry } from "@triarch/telemetry/internal";
+import { createLogger, Registry } from "@triarch/telemetry";
 
 export interface TestApiServer {
   start(): Promise<void>;
@@ -14,7 +14,7 @@ export interface TestApiServer {
 /** @param dataDir holds the certificates, in `pki` */
 export async function prepareApiServer(dataDir: string, port: number): Promise<TestApiServer> {
   const serviceCidr = "10.96.0.0/16";
-  const options = await standaloneMaster(
+  const options = await standaloneServer(
     {
       dataDir,
       port,

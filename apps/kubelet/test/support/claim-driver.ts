@@ -1,6 +1,7 @@
 // The kubelet plugin of a DRA driver, in this process. A claim has a device for each of the requests `a` and `b`.
 import { EventEmitter, on } from "node:events";
-import { handle, serveGrpc, type Init } from "@triarch/local-grpc";
+import { handle, serveGrpc } from "@triarch/grpc";
+import type { Init } from "@triarch/protobuf";
 import { claimMethods, healthMethod, type pluginVersions } from "../../src/devices/claims/driver-api.ts";
 import { registrationApi } from "../../src/volumes/csi/csi-api.ts";
 

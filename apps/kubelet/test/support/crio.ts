@@ -11,11 +11,10 @@ import {
   localPauseImage,
   removeMountedTree,
   withBusyboxArchive,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { criVersion, importIntoCri } from "@triarch/runtime-cri";
-import { programsFolder } from "@triarch/test-support";
-import { waitFor } from "@triarch/time";
+import { programsFolder, waitFor } from "@triarch/test-support";
 
 const pause = { Cmd: ["sh", "-c", "while :; do sleep 2147483647 & wait; done"] };
 

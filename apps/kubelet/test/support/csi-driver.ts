@@ -1,9 +1,10 @@
 // A CSI driver with its registrar, in this process. A volume is a directory or, in block mode, /dev/zero.
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { handle, LocalGrpcError, serveGrpc, type Handler, type Method, type Value } from "@triarch/local-grpc";
-import { isMountPoint, runCommand } from "@triarch/machine/internal";
+import { handle, GrpcError, serveGrpc, type Handler, type Method } from "@triarch/grpc";
+import { isMountPoint, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
+import type { Value } from "@triarch/protobuf";
 import { nodeApi, nodeCapabilities, registrationApi, usageUnits } from "../../src/volumes/csi/csi-api.ts";
 import { PluginDirectory } from "../../src/volumes/plugin-directory.ts";
 
@@ -37,7 +38,7 @@ export async function startDriver(root: string, storage: string, name = driverNa
       (state.requests[key] as unknown[]).push(request);
       if (!key.startsWith("get")) state.calls.push(key);
       const code = state.failures.get(key);
-      if (code !== undefined) throw new LocalGrpcError(code, "injected");
+      if (code !== undefined) throw new GrpcError(code, "injected");
       return respond(request);
     });
   await mkdir(dirname(directory.onNode(endpoint)), { recursive: true });

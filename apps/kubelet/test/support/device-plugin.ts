@@ -1,7 +1,7 @@
 // A device plugin whose devices are /dev/null under other names.
 import { EventEmitter, on } from "node:events";
 import { join } from "node:path";
-import { GrpcClient, handle, serveGrpc } from "@triarch/local-grpc";
+import { handle, serveGrpc, socketClient } from "@triarch/grpc";
 import { pluginApi, pluginApiVersion, registrationSocket } from "../../src/devices/plugin-api.ts";
 
 export const widget = "example.com/widget";
@@ -33,7 +33,7 @@ export async function startPlugin(directory: string, ids: readonly string[], reg
       return {};
     }),
   ]);
-  const kubelet = new GrpcClient(join(directory, registrationSocket));
+  const kubelet = socketClient(join(directory, registrationSocket));
   const request = { version: pluginApiVersion, endpoint: "widget.sock", resourceName: widget, ...registration };
   try {
     await kubelet.call(pluginApi.register, request, { timeoutMs: 30_000 });

@@ -2,10 +2,10 @@
 import { get } from "node:http";
 import { request } from "node:https";
 import type { Container, Pod, PodSpec } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { dockerClient, localImage, runCommand } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { dockerClient, localImage, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { isReady, podGone, podWhere, startTestNode, type TestNode } from "./test-node.ts";
 
 const docker = dockerClient();

@@ -2,10 +2,10 @@
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import type { Container, ContainerStatus, Event, Pod, PodSpec } from "@triarch/apimachinery";
-import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client/internal";
-import { dockerClient, localImage, withBusyboxArchive } from "@triarch/machine/internal";
+import { resourceRefs, type KubeObject, type ResourceRef } from "@triarch/client";
+import { dockerClient, localImage, withBusyboxArchive } from "@triarch/machine";
 import { importIntoCri } from "@triarch/runtime-cri";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { connectRuntime } from "./session-runtime.ts";
 import { criEndpoint, isReady, podWhere, type TestNode } from "./test-node.ts";
 

@@ -1,6 +1,6 @@
 // Usage: run-session.ts SESSION docker|cri|crio
 import { spawnSync } from "node:child_process";
-import { isMountPoint } from "@triarch/machine/internal";
+import { isMountPoint } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { needsCrio } from "./crio.ts";
 import { runSession } from "./session.ts";

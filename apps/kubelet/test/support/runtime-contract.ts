@@ -11,9 +11,9 @@ import {
   type NodeRuntime,
   type SandboxConfig,
 } from "@triarch/cri";
-import { KernelStats, localImage } from "@triarch/machine/internal";
+import { KernelStats, localImage } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 
 const pod = { uid: "uid-1", namespace: "default", name: "one" };
 export const sandboxConfig: SandboxConfig = {

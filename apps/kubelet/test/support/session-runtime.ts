@@ -1,7 +1,7 @@
 // The session's runtime, for a test that looks at containers beside the kubelet.
 import { tmpdir } from "node:os";
 import type { NodeRuntime } from "@triarch/cri";
-import { localImage } from "@triarch/machine/internal";
+import { localImage } from "@triarch/machine";
 import { createCriRuntime } from "@triarch/runtime-cri";
 import { createDockerRuntime } from "@triarch/runtime-docker";
 import { criEndpoint } from "./test-node.ts";

@@ -19,7 +19,7 @@ import {
   startContainerd,
   stopContainerd,
   type PrivateContainerd,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { criVersion, removeCriPods } from "@triarch/runtime-cri";
 import { needsCrio, startCrio } from "./crio.ts";

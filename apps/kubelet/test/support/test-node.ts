@@ -6,18 +6,11 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Node, Pod } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import {
-  createKubeClient,
-  renderKubeconfig,
-  resourceRefs,
-  type ClusterAccess,
-  type KubeClient,
-} from "@triarch/client/internal";
-import { removeMountedTree } from "@triarch/machine/internal";
-import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki/internal";
+import { createKubeClient, renderKubeconfig, resourceRefs, type ClusterAccess, type KubeClient } from "@triarch/client";
+import { removeMountedTree } from "@triarch/machine";
+import { ensureCa, issueCertificate, type CertificateRequest, type KeyPair } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
-import { freePort } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
+import { freePort, waitFor } from "@triarch/test-support";
 
 const kubeletProgram = fileURLToPath(new URL("../../src/main.ts", import.meta.url));
 const host = "127.0.0.1";

@@ -14,12 +14,18 @@ import {
   type Volume,
 } from "@triarch/apimachinery";
 import { seededRng, systemClock, systemTimers, utf8, type Clock, type Timers } from "@triarch/base";
-import { ApiError, type KubeClient, type KubeObject, type ObjectKey, type ResourceRef } from "@triarch/client/internal";
-import type { InformerEvent } from "@triarch/informer/internal";
-import { removeMountedTree } from "@triarch/machine/internal";
+import {
+  ApiError,
+  type InformerEvent,
+  type KubeClient,
+  type KubeObject,
+  type ObjectKey,
+  type ResourceRef,
+} from "@triarch/client";
+import { removeMountedTree } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { Registry, silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { Registry, silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { directRunner, IsolatedFiles } from "../../src/volumes/isolation/isolated-files.ts";
 import { LocalVolumes } from "../../src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../../src/volumes/node-directories.ts";

@@ -1,7 +1,7 @@
 // Reads a KubeSchedulerConfiguration file. Unknown fields are errors.
 import * as z from "zod";
-import type { LeaderElectionFlags } from "@triarch/component/internal";
-import { parseYaml, readYamlFile, validate } from "@triarch/config-file/internal";
+import type { LeaderElectionFlags } from "@triarch/client";
+import { parseYaml, readYamlFile, validate } from "@triarch/config-file";
 import type { Platform } from "@triarch/platform";
 import type { Profile } from "@triarch/scheduling";
 import { type Backoff, defaultBackoff } from "../scheduling-queue.ts";

@@ -1,5 +1,5 @@
 import { Argument, Option, type Command } from "commander";
-import { authorityNames } from "@triarch/host-plan";
+import { authorityNames } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { duration, json } from "./options.ts";

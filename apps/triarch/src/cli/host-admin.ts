@@ -1,6 +1,6 @@
 import { Argument, Option, type Command } from "commander";
-import { defaultDoctorDataDir } from "@triarch/host-files/internal";
-import { settingTable } from "@triarch/host-plan";
+import { defaultDoctorDataDir } from "@triarch/host-files";
+import { settingTable } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { addHostFlags } from "./host.ts";

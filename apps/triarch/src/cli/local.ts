@@ -1,5 +1,5 @@
 import { Option, type Command } from "commander";
-import { localDataDir } from "@triarch/host-files/internal";
+import { localDataDir } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { json, port, shape } from "./options.ts";

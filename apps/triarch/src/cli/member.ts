@@ -33,7 +33,6 @@ export function registerMemberCommands(platform: Platform, program: Command): vo
   );
   access(member.command("remove <member>").description("remove a member permanently"))
     .option("--delete-data", "also delete its data")
-    .option("--log-level <levels>", "deprecated: a removal starts no process")
     .action(lazy(platform, async () => (await import("../commands/member.ts")).memberRemoveCommand));
   access(
     member.command("replace <name>").description("replace a local server with an empty one that has a new member id"),

@@ -1,7 +1,7 @@
 // Options and value parsers that several command groups share.
 import { InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/base";
-import { defaultDataDir, limits } from "@triarch/host-files/internal";
+import { defaultDataDir, limits } from "@triarch/host-files";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 
@@ -33,7 +33,7 @@ export const shape = (name: "masters" | "workers") => (text: string) => parseSha
 
 export function parseShape(text: string, name: "masters" | "workers"): number {
   const value = Number(text);
-  const max = name === "masters" ? limits.mastersMax : limits.workersMax;
+  const max = name === "masters" ? limits.serversMax : limits.agentsMax;
   const least = name === "masters" ? 1 : 0;
   if (!Number.isInteger(value) || value < least || value > max) {
     throw new OperationError("usage", `--${name} takes a whole number from ${least} to ${max}, not "${text}"`);

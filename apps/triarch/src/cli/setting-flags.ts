@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { isList, settingsOf, settingTable, type SettingName, type SettingType } from "@triarch/host-plan";
+import { isListSetting, settingsOf, settingTable, type SettingName, type SettingType } from "@triarch/plans";
 
 const placeholders: { readonly [Type in SettingType]?: string } = {
   count: "n",
@@ -15,7 +15,7 @@ const placeholders: { readonly [Type in SettingType]?: string } = {
 export function addSettingFlags(command: Command, kind: Parameters<typeof settingsOf>[0]): Command {
   for (const name of settingsOf(kind)) {
     const { description, default: fallback } = settingTable[name];
-    if (isList(name)) command.option(flagSyntax(name), `${description} (repeatable)`, collect);
+    if (isListSetting(name)) command.option(flagSyntax(name), `${description} (repeatable)`, collect);
     else
       command.option(flagSyntax(name), fallback === undefined ? description : `${description} (default: ${fallback})`);
   }

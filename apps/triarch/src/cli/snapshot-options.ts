@@ -1,6 +1,6 @@
 // Options that several `snapshot` commands share.
 import { Option, type Command } from "commander";
-import { s3Addressings } from "@triarch/backup-io";
+import { s3Addressings } from "@triarch/backups";
 import { count, keyFile } from "./options.ts";
 
 export function recipients(): Option {

@@ -1,5 +1,5 @@
 import { runApiServer } from "@triarch/apiserver";
-import { requireDataDirectory } from "@triarch/host-files/internal";
+import { requireDataDirectory } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 
 export interface ApiOptions {

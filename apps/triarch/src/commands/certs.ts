@@ -1,6 +1,6 @@
 // `triarch certs` and `triarch kubeconfig`.
-import { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "@triarch/admin/internal";
-import { certificateStates, requireDataDirectory, topologyOf } from "@triarch/host-files/internal";
+import { issueKubeconfig, rotateCertificates, type KubeconfigOptions } from "@triarch/admin";
+import { certificateStates, requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { durationText, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

@@ -2,19 +2,18 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { parse } from "yaml";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
-import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin/internal";
-import { decodeText } from "@triarch/base";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
+import { changeSettings, readSharedSettings, sharedSettingName, type SettingChanges } from "@triarch/admin";
+import { parseYaml, readUserFile } from "@triarch/config-file";
 import {
   isExtraFlagSetting,
-  isList,
+  isListSetting,
   settingList,
   settingTable,
   shareableNames,
   type SettingName,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf, OperationError, printable, printableJson, renderTable, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { printableYaml } from "../output/printable-yaml.ts";
@@ -41,7 +40,8 @@ export async function configGetCommand(
 ): Promise<number> {
   const only = key === undefined ? undefined : sharedSettingName(key);
   const settings = await readSharedSettings(await openCluster(options, { platform }), signal);
-  const valueOf = (name: SettingName) => settings[name] ?? settingTable[name].default ?? (isList(name) ? [] : "");
+  const valueOf = (name: SettingName) =>
+    settings[name] ?? settingTable[name].default ?? (isListSetting(name) ? [] : "");
   const names = only === undefined ? shareableNames.filter((name) => options.all === true || name in settings) : [only];
   if (options.output === "json")
     platform.console.log(printableJson(Object.fromEntries(names.map((name) => [name, valueOf(name)]))));
@@ -96,7 +96,7 @@ export async function configEditCommand(platform: Platform, options: SetOptions,
   );
   try {
     await runEditor(platform, file);
-    const changes = changesIn(decodeText(await platform.files.readFile(file)), settings);
+    const changes = changesIn(await readUserFile(file, { platform }), settings);
     await apply(await openCluster(options, { platform }), changes, options, signal);
   } catch (error) {
     platform.console.error(printable(`Your text is kept in ${file}.`));
@@ -145,12 +145,12 @@ async function runEditor(platform: Platform, file: string): Promise<void> {
 }
 
 /** Only what was edited, so that another administrator's change to another setting stays. */
-function changesIn(text: string, shown: SharedSettings): SettingChanges {
+function changesIn(text: Uint8Array, shown: SharedSettings): SettingChanges {
   let edited: unknown;
   try {
-    edited = parse(text, { schema: "failsafe", customTags: ["null"] }) ?? {};
+    edited = parseYaml(text, "the text", { scalarsAsTyped: true, keepNulls: true }) ?? {};
   } catch (error) {
-    throw usageError(`the text is not valid YAML: ${messageOf(error)}`, "nothing was changed");
+    throw usageError(messageOf(error), "nothing was changed");
   }
   if (typeof edited !== "object" || Array.isArray(edited))
     throw usageError("the text must be a mapping of names to values", "nothing was changed");

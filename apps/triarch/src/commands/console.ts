@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { ClusterTarget } from "@triarch/access/internal";
+import type { ClusterTarget } from "@triarch/cluster-api";
 import { startConsole, type ConsoleOptions } from "@triarch/console";
 import type { Platform } from "@triarch/platform";
 import { openInBrowser } from "../output/browser.ts";

@@ -1,5 +1,5 @@
 // `triarch certs rotate-ca`, `triarch secrets-encryption`, and `triarch kubeconfig list|revoke|renew`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import {
   describeWait,
   exportSecretsKeys,
@@ -9,8 +9,8 @@ import {
   revokeKubeconfigs,
   rotateKeys,
   type EncryptionStatus,
-} from "@triarch/admin/internal";
-import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/host-plan";
+} from "@triarch/admin";
+import { authorityNames, type AuthorityName, type RotationRequest } from "@triarch/plans";
 import { durationText, printable, printableJson, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";

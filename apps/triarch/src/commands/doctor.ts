@@ -1,7 +1,7 @@
 // `triarch doctor`.
-import { diagnoseCluster, examineHost, type Diagnosis, type Reachable } from "@triarch/admin/internal";
-import { settingsFromFlags } from "@triarch/host-files/internal";
-import { settingNames, type HostRole } from "@triarch/host-plan";
+import { diagnoseCluster, examineHost, type Diagnosis, type Reachable } from "@triarch/admin";
+import { settingsFromFlags } from "@triarch/host-files";
+import { settingNames, type HostRole } from "@triarch/plans";
 import { printableJson, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

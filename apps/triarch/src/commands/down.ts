@@ -1,4 +1,4 @@
-import { cleanUpNodes, quorumRisk, reportRemovedPods } from "@triarch/host/internal";
+import { cleanUpNodes, quorumRisk, reportRemovedPods, sudoKubeconfigPath, takeDown } from "@triarch/host";
 import {
   heldVolumes,
   linkedVolumeRoots,
@@ -6,11 +6,10 @@ import {
   topologyOf,
   startCommands,
   type DirectoryOf,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import { OperationError, printable, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { sudoKubeconfigPath, takeDown } from "@triarch/local-cluster";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { terminalProgress } from "../output/progress.ts";
 import { promptToContinue } from "../output/prompt.ts";
 import { deleteData } from "./delete-data.ts";

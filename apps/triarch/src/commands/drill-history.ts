@@ -1,7 +1,6 @@
 // `triarch drill history`, `schedule` and `unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { type ClusterTarget, type DrillObject, type DrillRecord, openCluster } from "@triarch/cluster-api";
 import { readDrills, scheduleDrill, unscheduleDrill, type ScheduleRequest } from "@triarch/drill";
-import type { DrillObject, DrillRecord } from "@triarch/objects";
 import { printableJson, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

@@ -1,7 +1,7 @@
 // `triarch forecast`.
 import colours from "picocolors";
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
-import { readForecast } from "@triarch/admin/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
+import { readForecast } from "@triarch/admin";
 import {
   driversText,
   isLasting,

@@ -1,6 +1,6 @@
 // The hidden command that holds a drill's fault until its standard input closes.
 import type { Platform } from "@triarch/platform";
-import { holdFaultCommand } from "@triarch/supervisor/internal";
+import { holdFaultCommand } from "@triarch/supervisor";
 
 export function holdFault(
   _platform: Platform,

@@ -1,7 +1,7 @@
-import { requireDataDirectory, topologyOf } from "@triarch/host-files/internal";
+import { requireDataDirectory, topologyOf } from "@triarch/host-files";
 import { printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { importImage } from "@triarch/local-cluster";
+import { importImage } from "@triarch/host";
 
 export async function imageImportCommand(
   platform: Platform,

@@ -1,5 +1,5 @@
 // `triarch upgrade` and `triarch host`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import {
   beginMaintenance,
   cancelUpgrade,
@@ -9,7 +9,7 @@ import {
   upgradeCluster,
   type UpgradeOptions,
   type UpgradeOutcome,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { assertNever } from "@triarch/base";
 import { printableJson, printableLines } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";

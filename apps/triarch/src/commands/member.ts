@@ -1,14 +1,14 @@
 // `triarch member list|add|promote|remove|replace` and `triarch move-leader`.
 import { stringify } from "yaml";
-import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/access/internal";
+import { MemberAccess, type AccessOptions, type ClusterView } from "@triarch/cluster-api";
 import {
-  addBareMaster,
+  addBareServer,
   addMember,
   promoteMember,
   removeMember,
-  replaceMaster,
+  replaceServer,
   transferLeadership,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { OperationError, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
@@ -82,7 +82,7 @@ export async function memberReplaceCommand(
 ): Promise<number> {
   print(
     platform,
-    await replaceMaster(name, { ...options, signal, progress: terminalProgress(platform) }, { platform }),
+    await replaceServer(name, { ...options, signal, progress: terminalProgress(platform) }, { platform }),
     options.output,
   );
   return 0;
@@ -114,7 +114,7 @@ async function addElsewhere(platform: Platform, name: string, options: MemberAdd
       "--config-only needs --peer-url and --client-url: where the others reach the new member",
     );
   }
-  const { id, config } = await addBareMaster({ name, peerUrl, clientUrl }, options, { platform });
+  const { id, config } = await addBareServer({ name, peerUrl, clientUrl }, options, { platform });
   platform.console.log(stringify(config, { defaultStringType: "QUOTE_DOUBLE", defaultKeyType: "PLAIN" }).trimEnd());
   platform.console.error(
     `Member ${id.toString(16)} was added as a learner. Save this as a file, put certificates and the cluster's sa.key where ` +

@@ -1,5 +1,5 @@
 // `triarch move check`.
-import { checkMove, describeCheck, type MoveCheckOptions, needsChange } from "@triarch/admin/internal";
+import { checkMove, describeCheck, type MoveCheckOptions, needsChange } from "@triarch/admin";
 import { printable, printableJson } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { printableYaml } from "../output/printable-yaml.ts";

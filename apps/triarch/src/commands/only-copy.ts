@@ -1,5 +1,5 @@
 // The error of a deletion that would destroy volumes. Pure.
-import type { HeldVolume } from "@triarch/host-files/internal";
+import type { HeldVolume } from "@triarch/host-files";
 import { OperationError } from "@triarch/reporting";
 
 const volumesNamedMax = 20;

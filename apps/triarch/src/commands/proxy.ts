@@ -1,7 +1,7 @@
 // `triarch proxy`.
 import { once } from "node:events";
 import { delimiter, join } from "node:path";
-import { startProxy, type ProxyEvent } from "@triarch/admin/internal";
+import { startProxy, type ProxyEvent } from "@triarch/admin";
 import { printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

@@ -8,7 +8,7 @@ import {
   repairStore,
   type RecoveryResult,
   type RepairResult,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { terminalProgress } from "../output/progress.ts";
 import { promptToContinue } from "../output/prompt.ts";
 

@@ -1,12 +1,12 @@
 // `triarch recovery-key export`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import {
   exportRecoveryKey,
   recipientsLine,
   replaceExposedSecretsKey,
   type KeyReplacement,
   type RecoveryExportOptions,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { messageOf, OperationError, printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
@@ -62,8 +62,6 @@ async function finishReplacement(
   const advice: string[] = [];
   const line = recipientsLine(backups);
   if (line !== undefined) advice.push(`From now on, ${line}.`);
-  if (backups.leader?.recoveryKey?.retired === undefined)
-    advice.push("The leading server runs 0.4.0, which encrypts for every key that the schedule names: upgrade it.");
   if (keyFile !== undefined) {
     advice.push(`The former key finds ${keyFile} in older backups: replace it with \`snapshot schedule --key-file\`.`);
   } else if (recipients.length === 0) {

@@ -1,5 +1,5 @@
 import type { Platform } from "@triarch/platform";
-import { programCommand } from "@triarch/supervisor/internal";
+import { programCommand } from "@triarch/supervisor";
 
 /** Runs one of our programs in the foreground until it ends or `signal` aborts. @returns its exit code */
 export async function runProgram(

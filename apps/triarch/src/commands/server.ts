@@ -1,12 +1,12 @@
 // `triarch server` and `triarch agent`.
 import {
   hostOptions,
-  isMasterConfig,
+  isServerConfig,
   readConfigFile,
   serveHost,
   type HostFlags,
   type HostOptions,
-} from "@triarch/host/internal";
+} from "@triarch/host";
 import { usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { runProgram } from "./run-program.ts";
@@ -14,7 +14,7 @@ import { runProgram } from "./run-program.ts";
 /** Runs a server, or a bare API server if --config names the configuration of one. */
 export async function serverCommand(platform: Platform, flags: HostFlags, signal: AbortSignal): Promise<number> {
   const config = await readConfigFile(flags.config, { platform });
-  if (!isMasterConfig(config)) return run(platform, hostOptions("server", flags, config, { platform }), flags, signal);
+  if (!isServerConfig(config)) return run(platform, hostOptions("server", flags, config, { platform }), flags, signal);
   const { config: file = "", logLevel = "info", ...others } = flags;
   if (Object.keys(others).length > 0)
     throw usageError(`${file} configures a bare API server, which accepts only the flag --log-level`);

@@ -2,7 +2,9 @@
 import { join, resolve } from "node:path";
 import {
   awaitProxy,
+  awaitWireGuard,
   enrollHost,
+  movedBehindRouter,
   guardUnitName,
   hostOptions,
   readConfigFile,
@@ -16,7 +18,7 @@ import {
   unitName,
   type HostFlags,
   type HostOptions,
-} from "@triarch/host/internal";
+} from "@triarch/host";
 import {
   defaultHostDataDir,
   hostPaths,
@@ -24,21 +26,14 @@ import {
   mergeSettings,
   requireDataDirectory,
   settingsFromFlags,
-} from "@triarch/host-files/internal";
-import { settingNames, settingsOf, typedSettings, type HostRole } from "@triarch/host-plan";
-import {
-  itemsRemovedBy,
-  loadSoftdog,
-  softdog,
-  softdogRemedy,
-  tryCommand,
-  type RemovedBy,
-} from "@triarch/machine/internal";
+} from "@triarch/host-files";
+import { settingNames, settingsOf, typedSettings, type HostRole } from "@triarch/plans";
+import { itemsRemovedBy, loadSoftdog, softdog, softdogRemedy, tryCommand, type RemovedBy } from "@triarch/machine";
 import { OperationError, printable, usageError } from "@triarch/reporting";
-import { writePrivateFile } from "@triarch/pki/internal";
+import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import { ownProgram, SupervisorClient } from "@triarch/supervisor/internal";
-import { sentenceLogger } from "@triarch/telemetry/internal";
+import { ownProgram, SupervisorClient } from "@triarch/supervisor";
+import { sentenceLogger } from "@triarch/telemetry";
 
 const journalLinesMax = 12;
 
@@ -65,6 +60,7 @@ export async function serviceInstallCommand(
     throw usageError(`--${misplaced ?? (flags.rejoin === true ? "rejoin" : "cluster-init")} applies only to servers`);
   }
   const options = hostOptions(role, flags, await readConfigFile(flags.config, { platform }), { platform });
+  if (flags.dryRun !== true) await awaitWireGuard(platform, options, signal);
   const unit = await unitOf(platform, options, flags.config);
   if (flags.dryRun === true) {
     platform.process.stdout.write(unit);
@@ -178,11 +174,9 @@ async function unitOf(
   config: string | undefined,
 ): Promise<string> {
   const directory = await requireDataDirectory(dataDir, [role, "empty"], { platform });
-  const spec = directory.kind === "empty" ? undefined : directory.spec;
-  const settings = mergeSettings(
-    spec && { ...spec.settings, name: spec.name, "advertise-address": spec.address },
-    given,
-  );
+  const spec = directory.kind === "empty" ? undefined : movedBehindRouter(platform, directory.spec, given);
+  const address = spec && !typedSettings(spec.settings).behindRouter ? { "advertise-address": spec.address } : {};
+  const settings = mergeSettings(spec && { ...spec.settings, name: spec.name, ...address }, given);
   const command = [
     ...ownProgram(),
     role,

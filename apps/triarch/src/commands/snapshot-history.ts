@@ -7,7 +7,7 @@ import {
   startsDeletion,
   type HistoryEntry,
   type HistoryOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { withNotes } from "../output/progress.ts";
 
 const shownFieldsMax = 4;

@@ -1,7 +1,7 @@
 // `triarch snapshot get`, `diff` and `check`. None of them changes anything.
 import { apiVersionOf, convertToVersion } from "@triarch/api";
 import { exactJson, objectAt, type JsonObject, type JsonValue } from "@triarch/apimachinery";
-import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin/internal";
+import { differenceTitle, snapshotDifferences, type Difference } from "@triarch/admin";
 import { OperationError, printable, printableJson, printableLines, renderTable, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import {
@@ -11,7 +11,7 @@ import {
   qualifiedName,
   resolveResource,
   type ObjectSourceOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { printableYaml } from "../output/printable-yaml.ts";
 import { withNotes } from "../output/progress.ts";
 

@@ -6,7 +6,7 @@ import {
   type ScheduleOptions,
   type ScheduleReport,
   type SnapshotListOptions,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { historyOfSeries, nextDueMs, type SnapshotSchedule } from "@triarch/backups";
 import {
   bytesText,

@@ -1,8 +1,8 @@
 // `triarch snapshot save`, `export`, `status`, `restore` and `keygen`.
 import { dirname } from "node:path";
-import { generateAgeKey, syncPath } from "@triarch/backup-io";
-import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin/internal";
-import { setting, settingNames, settingTable } from "@triarch/host-plan";
+import { generateAgeKey, syncPath } from "@triarch/backups";
+import { exportSnapshot, saveSnapshot, verifySnapshotFile, type SnapshotSaveOptions } from "@triarch/admin";
+import { setting, settingNames, settingTable } from "@triarch/plans";
 import { bytesText, OperationError, printable, renderTable, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import {
@@ -12,7 +12,7 @@ import {
   type ClusterRestoreOptions,
   type ObjectOutcome,
   type SourceOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { terminalProgress, withNotes } from "../output/progress.ts";
 
 export async function snapshotSaveCommand(
@@ -113,7 +113,7 @@ async function configuredOptions(
   { config }: SnapshotRestoreOptions,
 ): Promise<Pick<ClusterRestoreOptions, "fixedSettings" | "configuredSettings" | "name" | "advertiseAddress">> {
   if (config === undefined) return {};
-  const { hostOptions, readConfigFile } = await import("@triarch/host/internal");
+  const { hostOptions, readConfigFile } = await import("@triarch/host");
   const { settings } = hostOptions("server", { config }, await readConfigFile(config, { platform }), { platform });
   const fixed = settingNames.filter((key) => settingTable[key].fixed === true && key in settings);
   const [name, advertiseAddress] = [setting(settings, "name"), setting(settings, "advertise-address")];

@@ -1,5 +1,5 @@
 import colours from "picocolors";
-import { openCluster, readingFrom, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, readingFrom, type ClusterTarget } from "@triarch/cluster-api";
 import {
   describeRoundTrips,
   readForecastSummary,
@@ -7,7 +7,7 @@ import {
   snapshotLine,
   statusReader,
   type ClusterStatus,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { printable, printableJson, renderTable, type Cell } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

@@ -1,6 +1,6 @@
 // The hidden command that runs in the background of `up`.
 import type { Platform } from "@triarch/platform";
-import { runLocalSupervisor } from "@triarch/local-cluster";
+import { runLocalSupervisor } from "@triarch/host";
 
 export function superviseCommand(platform: Platform, planFile: string): Promise<void> {
   return runLocalSupervisor(planFile, { platform });

@@ -1,5 +1,5 @@
 // `triarch support-bundle`.
-import { writeSupportBundle } from "@triarch/admin/internal";
+import { writeSupportBundle } from "@triarch/admin";
 import { printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

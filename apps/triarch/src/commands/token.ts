@@ -1,5 +1,5 @@
 // `triarch token`.
-import { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "@triarch/admin/internal";
+import { createJoinToken, deleteJoinToken, listJoinTokens, type TokenRequest } from "@triarch/admin";
 import { printableJson, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

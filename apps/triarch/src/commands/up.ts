@@ -1,14 +1,9 @@
 import { once } from "node:events";
 import colours from "picocolors";
-import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files/internal";
-import { settingsOf } from "@triarch/host-plan";
+import { clusterPaths, localVirtualIpError, settingsFromFlags, type ClusterPaths } from "@triarch/host-files";
+import { settingsOf } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import {
-  kubeconfigForCaller,
-  startLocalCluster,
-  type LocalClusterOptions,
-  type RunningCluster,
-} from "@triarch/local-cluster";
+import { kubeconfigForCaller, startLocalCluster, type LocalClusterOptions, type RunningCluster } from "@triarch/host";
 import { terminalProgress } from "../output/progress.ts";
 
 export interface UpOptions extends Omit<LocalClusterOptions, "settings" | "logLevel"> {

@@ -1,6 +1,6 @@
 // `triarch volume accept-empty`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
-import { acceptEmptyVolume } from "@triarch/admin/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
+import { acceptEmptyVolume } from "@triarch/admin";
 import { printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

@@ -2,9 +2,9 @@
 // only read, and may look at a member that runs; the tail may then move while they look.
 import { join } from "node:path";
 import type { Platform } from "@triarch/platform";
-import { nodeWalDisk, verifyWal, WalError, walRecords, type WalDisk, type WalRecord } from "@triarch/wal/internal";
+import { nodeWalDisk, verifyWal, WalError, walRecords, type WalDisk, type WalRecord } from "@triarch/wal";
 import { isCode, OperationError, renderTable } from "@triarch/reporting";
-import { describeEntry, type EntryDescription } from "@triarch/recovery/internal";
+import { describeEntry, type EntryDescription } from "@triarch/recovery";
 
 export interface WalInspectOptions {
   readonly from?: number;

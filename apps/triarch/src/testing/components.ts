@@ -4,13 +4,13 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
-import type { Node, ServiceAccount } from "@triarch/apimachinery";
+import { isReady, type Node, type ServiceAccount } from "@triarch/apimachinery";
 import { seededRng, systemClock } from "@triarch/base";
-import { type ClusterAccess, createKubeClient, renderKubeconfig, resourceRefs } from "@triarch/client/internal";
-import type { MasterOptions } from "@triarch/kube-apiserver/internal";
-import { ensureCa, ensureCertificate } from "@triarch/pki/internal";
+import { type ClusterAccess, createKubeClient, renderKubeconfig, resourceRefs } from "@triarch/client";
+import type { ServerOptions } from "@triarch/kube-apiserver";
+import { ensureCa, ensureCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
-import { programCommand } from "@triarch/supervisor/internal";
+import { programCommand } from "@triarch/supervisor";
 import { loopback } from "./port-block.ts";
 
 const readyTimeoutMs = 60_000;
@@ -31,12 +31,12 @@ interface Supervision {
 
 export interface Components {
   /** What the servers need to authenticate the components and to reach the kubelets. */
-  readonly serverOptions: Partial<MasterOptions>;
+  readonly serverOptions: Partial<ServerOptions>;
   /** Resolves when pods can be scheduled. */
   start(serverPorts: readonly number[], resources: AsyncDisposableStack, supervision: Supervision): Promise<void>;
 }
 
-export async function prepareComponents(server: MasterOptions, kubeletPorts: readonly number[]): Promise<Components> {
+export async function prepareComponents(server: ServerOptions, kubeletPorts: readonly number[]): Promise<Components> {
   const folder = join(server.dataDir, "components");
   await mkdir(folder, { recursive: true, mode: 0o700 });
   // envtest does not write the CA of the serving certificate, so that certificate is the trust anchor.
@@ -100,7 +100,7 @@ function componentsOf(folder: string, kubeletPorts: readonly number[]): readonly
   ];
 }
 
-async function issueKubeletCertificates(folder: string): Promise<MasterOptions["kubeletClient"]> {
+async function issueKubeletCertificates(folder: string): Promise<ServerOptions["kubeletClient"]> {
   const validity = { nowMs: Date.now(), validityDays: 365 };
   const ca = await ensureCa(
     folder,
@@ -136,9 +136,8 @@ async function waitUntilReady(access: ClusterAccess, nodeCount: number, signal: 
     { access, clock: systemClock, rng: seededRng(1), userAgent: "triarch-testing" },
     { platform: systemPlatform },
   );
-  const isSchedulable = ({ spec, status }: Node): boolean =>
-    status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true &&
-    spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready") !== true;
+  const isSchedulable = (node: Node): boolean =>
+    isReady(node) && node.spec?.taints?.some(({ key }) => key === "node.kubernetes.io/not-ready") !== true;
   const endMs = performance.now() + readyTimeoutMs;
   try {
     while (performance.now() < endMs) {

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { startApiServer } from "@triarch/apiserver";
-import type { MasterOptions } from "@triarch/kube-apiserver/internal";
+import type { ServerOptions } from "@triarch/kube-apiserver";
 import type { Features } from "./features.ts";
 import type { InjectedFault } from "./index.ts";
 import { optionsOf, type ServerSource } from "./server-source.ts";
@@ -27,12 +27,12 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
   checkDataDir(server, options);
   if (options.controllers !== undefined || options.faults !== undefined)
     return (await import("./test-cluster.ts")).startTestCluster(server, options);
-  const master = await startApiServer({ ...server, test: {} }, options.signal);
-  return { port: master.addresses[0]?.port ?? 0, failed: master.failed, close: () => master.close() };
+  const apiServer = await startApiServer({ ...server, test: {} }, options.signal);
+  return { port: apiServer.addresses[0]?.port ?? 0, failed: apiServer.failed, close: () => apiServer.close() };
 }
 
 /** One server and three keep their data in different folders, so the other mode would start empty. */
-function checkDataDir({ dataDir }: MasterOptions, { faults }: Features): void {
+function checkDataDir({ dataDir }: ServerOptions, { faults }: Features): void {
   const [other, mode] = faults === undefined ? ["m1", "with"] : ["member", "without"];
   if (existsSync(join(dataDir, other)))
     throw new Error(`${dataDir} was written ${mode} faults; start it ${mode} them, or use another directory`);

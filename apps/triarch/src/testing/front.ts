@@ -1,7 +1,9 @@
 // The one port that a test knows. It passes each connection to a server, and breaks it when that server dies.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import type { ListenAddress } from "@triarch/kube-apiserver/internal";
+import { systemTimers } from "@triarch/base";
+import type { ListenAddress } from "@triarch/kube-apiserver";
+import { joinStreams } from "@triarch/net";
 import { loopback } from "./port-block.ts";
 
 const connectionsMax = 4_096;
@@ -35,7 +37,5 @@ export async function startFront(address: ListenAddress, target: () => Promise<n
 function relay(client: Socket, port: number): void {
   if (client.destroyed) return;
   const backend = connect({ host: loopback, port, noDelay: true, allowHalfOpen: true });
-  backend.on("error", () => client.destroy());
-  client.once("close", () => backend.destroy());
-  client.pipe(backend).pipe(client);
+  joinStreams(client, backend, { timers: systemTimers });
 }

@@ -1,7 +1,7 @@
 // Servers and components on private ports, behind a front that opens the test's port when all are ready.
 import { startApiServer } from "@triarch/apiserver";
 import { assertDefined } from "@triarch/base";
-import type { MasterOptions } from "@triarch/kube-apiserver/internal";
+import type { ServerOptions } from "@triarch/kube-apiserver";
 import { prepareComponents } from "./components.ts";
 import type { ControlPlane, ControlPlaneOptions } from "./control-plane.ts";
 import { FaultInjector } from "./faults/fault-injector.ts";
@@ -15,7 +15,7 @@ interface Servers {
   readonly target: () => Promise<number>;
 }
 
-export async function startTestCluster(server: MasterOptions, options: ControlPlaneOptions): Promise<ControlPlane> {
+export async function startTestCluster(server: ServerOptions, options: ControlPlaneOptions): Promise<ControlPlane> {
   const { source, controllers, faults, onFault, signal } = options;
   const { promise: failed, resolve: onFailure } = Promise.withResolvers<Error>();
   await using resources = new AsyncDisposableStack();
@@ -25,10 +25,10 @@ export async function startTestCluster(server: MasterOptions, options: ControlPl
 
   const startOne = async (): Promise<Servers> => {
     const listen = [{ host: loopback, port: 0 }];
-    const master = await startApiServer({ ...server, ...overrides, listen, test: {} }, signal);
-    resources.defer(() => master.close());
-    void master.failed.then(onFailure);
-    const { port } = assertDefined(master.addresses[0], "a server has an address");
+    const apiServer = await startApiServer({ ...server, ...overrides, listen, test: {} }, signal);
+    resources.defer(() => apiServer.close());
+    void apiServer.failed.then(onFailure);
+    const { port } = assertDefined(apiServer.addresses[0], "a server has an address");
     return { ports: [port], target: async () => port };
   };
   const startThree = async (injector: FaultInjector): Promise<Servers> => {

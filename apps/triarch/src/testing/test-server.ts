@@ -5,8 +5,9 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { standaloneFiles, standaloneMaster } from "@triarch/apiserver";
+import { standaloneFiles, standaloneServer } from "@triarch/apiserver";
 import { messageOf } from "@triarch/reporting";
+import { systemPlatform } from "@triarch/platform";
 import { startControlPlane } from "./control-plane.ts";
 import { featuresOf } from "./features.ts";
 import type { InjectedFault, TestApiServer, TestApiServerOptions } from "./index.ts";
@@ -25,14 +26,17 @@ async function serve(options: TestApiServerOptions, scratch: string): Promise<vo
   const features = featuresOf(options);
   const dataDir = resolve(options.dataDir ?? join(scratch, "data"));
   const token = randomUUID();
-  const server = await standaloneMaster({
-    dataDir,
-    port: options.port ?? 0,
-    token,
-    secure: true,
-    serviceCidr: "10.96.0.0/16",
-    logLevels: "warn",
-  });
+  const server = await standaloneServer(
+    {
+      dataDir,
+      port: options.port ?? 0,
+      token,
+      secure: true,
+      serviceCidr: "10.96.0.0/16",
+      logLevels: "warn",
+    },
+    { platform: systemPlatform },
+  );
   const plane = await startControlPlane({
     ...features,
     source: { kind: "options", options: server },

@@ -1,14 +1,14 @@
-// Chooses the master for the next request. A failing master is ejected, and probed with exponential back-off until it
+// Chooses the server for the next request. A failing server is ejected, and probed with exponential back-off until it
 // responds. One that reports that it is not ready gets no new work. Clock and randomness are injected.
 import { backoffDelayMs, type Clock, type Rng } from "@triarch/base";
 
-/** After this many consecutive failures a master counts as silent. */
+/** After this many consecutive failures a server counts as silent. */
 const silentFailures = 3;
-/** Bounds of the back-off between probes of a failing master. */
+/** Bounds of the back-off between probes of a failing server. */
 const ejectionFirstMs = 100;
 const ejectionMaxMs = 2_000;
 
-export interface Master {
+export interface Server {
   readonly url: string;
   /** Requests and watches in flight. */
   inflight: number;
@@ -29,36 +29,36 @@ export interface Master {
 export class Balancer {
   readonly #clock: Clock;
   readonly #rng: Rng;
-  #masters: Master[];
+  #servers: Server[];
 
   constructor(urls: readonly string[], options: { readonly clock: Clock; readonly rng: Rng }) {
     this.#clock = options.clock;
     this.#rng = options.rng;
-    this.#masters = urls.map(newMaster);
+    this.#servers = urls.map(newServer);
   }
 
-  get masters(): readonly Master[] {
-    return this.#masters;
+  get servers(): readonly Server[] {
+    return this.#servers;
   }
 
-  /** Keeps the state of the masters that remain in the list. An empty list can only be a mistake, and is ignored. */
+  /** Keeps the state of the servers that remain in the list. An empty list can only be a mistake, and is ignored. */
   setServers(urls: readonly string[]): void {
     if (urls.length === 0) return;
-    this.#masters = [...new Set(urls)].map(
-      (url) => this.#masters.find((master) => master.url === url) ?? newMaster(url),
+    this.#servers = [...new Set(urls)].map(
+      (url) => this.#servers.find((server) => server.url === url) ?? newServer(url),
     );
   }
 
   /**
-   * The less busy of two random healthy masters that are not in `tried`; when none is healthy, the most promising one.
+   * The less busy of two random healthy servers that are not in `tried`; when none is healthy, the most promising one.
    * @returns undefined when all were tried
    */
-  pick(tried: ReadonlySet<Master>): Master | undefined {
-    const rest = this.#masters.filter((master) => !tried.has(master));
+  pick(tried: ReadonlySet<Server>): Server | undefined {
+    const rest = this.#servers.filter((server) => !tried.has(server));
     const healthy = rest.filter(isHealthy);
     if (healthy.length === 0) {
-      return rest.reduce<Master | undefined>(
-        (best, master) => (best === undefined || isBetter(master, best) ? master : best),
+      return rest.reduce<Server | undefined>(
+        (best, server) => (best === undefined || isBetter(server, best) ? server : best),
         undefined,
       );
     }
@@ -67,51 +67,51 @@ export class Balancer {
     return first !== undefined && second !== undefined && second.inflight < first.inflight ? second : first;
   }
 
-  succeeded(master: Master): void {
-    master.failures = 0;
-    master.suspected = false;
-    master.ejectedUntilMs = 0;
+  succeeded(server: Server): void {
+    server.failures = 0;
+    server.suspected = false;
+    server.ejectedUntilMs = 0;
   }
 
   /** Records the response to a probe. */
-  answered(master: Master, ready: boolean): void {
-    this.succeeded(master);
-    master.ready = ready;
+  answered(server: Server, ready: boolean): void {
+    this.succeeded(server);
+    server.ready = ready;
   }
 
-  /** Ejects the master and aborts its `ejection` signal. */
-  failed(master: Master): void {
-    const backoffMs = backoffDelayMs(master.failures, { firstMs: ejectionFirstMs, maxMs: ejectionMaxMs });
-    master.failures += 1;
-    master.ejectedUntilMs = this.#clock.monotonicMs() + backoffMs * (0.75 + this.#rng.next() / 2);
-    const ejection = master.ejection;
-    master.ejection = new AbortController();
-    ejection.abort(new Error(`${master.url} does not respond`));
-    if (master.failures % silentFailures !== 0) return;
-    const silence = master.silence;
-    master.silence = new AbortController();
-    silence.abort(new Error(`${master.url} failed ${silentFailures} health checks`));
+  /** Ejects the server and aborts its `ejection` signal. */
+  failed(server: Server): void {
+    const backoffMs = backoffDelayMs(server.failures, { firstMs: ejectionFirstMs, maxMs: ejectionMaxMs });
+    server.failures += 1;
+    server.ejectedUntilMs = this.#clock.monotonicMs() + backoffMs * (0.75 + this.#rng.next() / 2);
+    const ejection = server.ejection;
+    server.ejection = new AbortController();
+    ejection.abort(new Error(`${server.url} does not respond`));
+    if (server.failures % silentFailures !== 0) return;
+    const silence = server.silence;
+    server.silence = new AbortController();
+    silence.abort(new Error(`${server.url} failed ${silentFailures} health checks`));
   }
 
-  /** The masters to probe now: all but those in back-off. */
-  due(): readonly Master[] {
+  /** The servers to probe now: all but those in back-off. */
+  due(): readonly Server[] {
     const now = this.#clock.monotonicMs();
-    return this.#masters.filter((master) => master.ejectedUntilMs <= now || master.failures === 0);
+    return this.#servers.filter((server) => server.ejectedUntilMs <= now || server.failures === 0);
   }
 }
 
-/** Whether the master should get new work. */
-export function isHealthy(master: Master): boolean {
-  return master.ready && master.failures === 0 && master.suspected !== true;
+/** Whether the server should get new work. */
+export function isHealthy(server: Server): boolean {
+  return server.ready && server.failures === 0 && server.suspected !== true;
 }
 
-/** During an election no master is ready; one that responds is then a better choice than one that hangs. */
-function isBetter(master: Master, other: Master): boolean {
-  if (master.ejectedUntilMs !== other.ejectedUntilMs) return master.ejectedUntilMs < other.ejectedUntilMs;
-  return master.suspected !== true && other.suspected === true;
+/** During an election no server is ready; one that responds is then a better choice than one that hangs. */
+function isBetter(server: Server, other: Server): boolean {
+  if (server.ejectedUntilMs !== other.ejectedUntilMs) return server.ejectedUntilMs < other.ejectedUntilMs;
+  return server.suspected !== true && other.suspected === true;
 }
 
-function newMaster(url: string): Master {
+function newServer(url: string): Server {
   return {
     url,
     inflight: 0,

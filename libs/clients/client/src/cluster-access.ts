@@ -1,6 +1,6 @@
 /** The addresses of a cluster and the credentials of one user. */
 export interface ClusterAccess {
-  /** URLs of every master when the kubeconfig lists them, otherwise of its one server. Never empty. */
+  /** URLs of every server when the kubeconfig lists them, otherwise of its one server. Never empty. */
   readonly servers: readonly string[];
   readonly caPem?: string;
   readonly clientCertificatePem?: string;

@@ -16,7 +16,7 @@ export class Congestion {
     this.#averageMs += (Math.min(latencyMs, sampleMaxMs) - this.#averageMs) * sampleWeight;
   }
 
-  /** Extra time before work leaves a slow master. Moving it costs handshakes, which add to the load. */
+  /** Extra time before work leaves a slow server. Moving it costs handshakes, which add to the load. */
   get graceMs(): number {
     return Math.min(graceMaxMs, Math.max(0, this.#averageMs - averageMinMs) * graceFactor);
   }

@@ -1,9 +1,9 @@
-// A ready master sends a heartbeat to its subscribers, which costs both sides far less than a probe. The health monitor
-// probes a master only when its heartbeats are late or have ended.
+// A ready server sends a heartbeat to its subscribers, which costs both sides far less than a probe. The health monitor
+// probes a server only when its heartbeats are late or have ended.
 import type { Clock } from "@triarch/base";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 
-/** Masters of earlier releases have no heartbeats, so a subscription that ends is not repeated sooner than this. */
+/** Servers of earlier releases have no heartbeats, so a subscription that ends is not repeated sooner than this. */
 const resubscribeAfterMs = 5_000;
 
 export interface HeartbeatHandlers {
@@ -12,7 +12,7 @@ export interface HeartbeatHandlers {
   onEnd(): void;
 }
 
-/** Opens a master's heartbeat stream. @returns a function that cancels it */
+/** Opens a server's heartbeat stream. @returns a function that cancels it */
 export type Subscribe = (url: string, handlers: HeartbeatHandlers) => () => void;
 
 export interface HeartbeatsOptions {
@@ -26,7 +26,7 @@ export interface HeartbeatsOptions {
   readonly onMissing: () => void;
 }
 
-/** One client's subscription to one master. */
+/** One client's subscription to one server. */
 export class Heartbeats {
   readonly #platform: Platform;
   readonly #options: HeartbeatsOptions;

@@ -1,12 +1,12 @@
-// Sends each request to a healthy master and retries it on others. A request that is not idempotent is retried only
+// Sends each request to a healthy server and retries it on others. A request that is not idempotent is retried only
 // when it provably was not processed.
 import { setMaxListeners } from "node:events";
 import { connectionFailureText } from "@triarch/base";
 import { fencedPathPrefix, fencedResponseHeader, fencingTokenHeader } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
-import { isHealthy, type Master } from "./balancer.ts";
+import type { Logger } from "@triarch/telemetry";
+import { isHealthy, type Server } from "./balancer.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { HttpResponse } from "./exchange.ts";
 import { HealthMonitor } from "./health-monitor.ts";
@@ -16,7 +16,7 @@ import { TransportError } from "./types.ts";
 
 /** Receives the observations for a client's metrics. */
 export interface ClientObserver {
-  /** One request to one master has ended; `statusCode` is undefined when there was no response. */
+  /** One request to one server has ended; `statusCode` is undefined when there was no response. */
   attempted(attempt: {
     url: string;
     method: string;
@@ -37,11 +37,11 @@ export interface HttpClientOptions {
   /** The deadline of a request, including queueing and retries. Default 30 s. */
   readonly requestTimeoutMs?: number;
   /**
-   * Subscribes to the masters' heartbeats instead of polling their readiness, which is cheaper for a long-running program.
+   * Subscribes to the servers' heartbeats instead of polling their readiness, which is cheaper for a long-running program.
    * The subscriptions keep the process alive until the client is closed.
    */
   readonly heartbeats?: boolean;
-  /** How often the masters' readiness is polled. Default 500 ms. A slow request always causes a poll. */
+  /** How often the servers' readiness is polled. Default 500 ms. A slow request always causes a poll. */
   readonly probeIntervalMs?: number;
   readonly logger?: Logger;
   readonly observer?: ClientObserver;
@@ -50,9 +50,9 @@ export interface HttpClientOptions {
 export interface HttpRequest extends OutgoingRequest {
   /** May be sent again although an earlier attempt may have been processed. */
   readonly idempotent: boolean;
-  /** The response is a `stream` that fails with its master. The deadline covers only its headers. */
+  /** The response is a `stream` that fails with its server. The deadline covers only its headers. */
   readonly streaming?: boolean;
-  /** Makes it a fenced write, which only a master that enforces the token accepts. */
+  /** Makes it a fenced write, which only a server that enforces the token accepts. */
   readonly fencingToken?: string;
   readonly signal?: AbortSignal | undefined;
 }
@@ -64,21 +64,21 @@ export type FinalResponse = HttpResponse & { readonly afterUnknownOutcome: boole
 interface Call {
   readonly request: HttpRequest;
   readonly deadlineMs: number;
-  /** The masters that failed in this round, and the shortest Retry-After among their 429 responses. */
-  readonly tried: Set<Master>;
+  /** The servers that failed in this round, and the shortest Retry-After among their 429 responses. */
+  readonly tried: Set<Server>;
   retryAfterMs?: number | undefined;
   round: number;
   lastFailure?: TransportError;
   maybeProcessed: boolean;
 }
 
-/** `lost` follows `unhealthy` when the master has been silent or without a quorum for about 2 s, and another is healthy. */
-export interface MasterEvent {
+/** `lost` follows `unhealthy` when the server has been silent or without a quorum for about 2 s, and another is healthy. */
+export interface ServerEvent {
   readonly url: string;
   readonly kind: "healthy" | "unhealthy" | "lost";
 }
 
-/** HTTP over all masters. */
+/** HTTP over all servers. */
 export class HttpClient {
   readonly #platform: Platform;
   readonly #options: HttpClientOptions;
@@ -86,7 +86,7 @@ export class HttpClient {
   readonly #transport: Transport;
   readonly #monitor: HealthMonitor;
   readonly #budget: RetryBudget;
-  readonly #masterHandlers: ((event: MasterEvent) => void)[] = [];
+  readonly #serverHandlers: ((event: ServerEvent) => void)[] = [];
   readonly #suspicionHandlers: (() => void)[] = [];
   readonly #closing = new AbortController();
 
@@ -97,9 +97,9 @@ export class HttpClient {
     this.#timeoutMs = options.requestTimeoutMs ?? 30_000;
     this.#transport = new Transport(platform, options);
     this.#budget = new RetryBudget(clock);
-    const notify = (event: MasterEvent): void => {
-      logger?.info({ url: event.url }, `master is ${event.kind}`);
-      for (const handler of this.#masterHandlers) handler(event);
+    const notify = (event: ServerEvent): void => {
+      logger?.info({ url: event.url }, `server is ${event.kind}`);
+      for (const handler of this.#serverHandlers) handler(event);
     };
     this.#monitor = new HealthMonitor(platform, access.servers, {
       clock,
@@ -121,22 +121,22 @@ export class HttpClient {
   setAccess(access: ClusterAccess): void {
     this.#transport.setAccess(access);
     this.setServers(access.servers);
-    this.#options.logger?.info({ masters: access.servers }, "reloaded kubeconfig");
+    this.#options.logger?.info({ servers: access.servers }, "reloaded kubeconfig");
   }
 
-  masters(): readonly { readonly url: string; readonly healthy: boolean }[] {
-    return this.#monitor.balancer.masters.map((master) => ({ url: master.url, healthy: isHealthy(master) }));
+  servers(): readonly { readonly url: string; readonly healthy: boolean }[] {
+    return this.#monitor.balancer.servers.map((server) => ({ url: server.url, healthy: isHealthy(server) }));
   }
 
-  onMasterEvent(handler: (event: MasterEvent) => void): void {
-    this.#masterHandlers.push(handler);
+  onServerEvent(handler: (event: ServerEvent) => void): void {
+    this.#serverHandlers.push(handler);
   }
 
   onSuspicion(handler: () => void): void {
     this.#suspicionHandlers.push(handler);
   }
 
-  /** @throws TransportError when no master responded in time or the outcome is unknown */
+  /** @throws TransportError when no server responded in time or the outcome is unknown */
   async request(request: HttpRequest): Promise<FinalResponse> {
     this.#monitor.start();
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
@@ -146,17 +146,17 @@ export class HttpClient {
         throw new TransportError((error as Error).message, !call.maybeProcessed, { cause: error });
       });
       this.#throwIfEnded(call);
-      const master = this.#nextMaster(call);
-      if (master === undefined) {
+      const server = this.#nextServer(call);
+      if (server === undefined) {
         await this.#backOff(call);
         continue;
       }
-      const outcome = await this.#attempt(call, master);
+      const outcome = await this.#attempt(call, server);
       if (!(outcome instanceof TransportError)) {
         this.#budget.succeeded({ wasRetry: call.lastFailure !== undefined });
         return { ...outcome, afterUnknownOutcome: call.maybeProcessed };
       }
-      call.tried.add(master);
+      call.tried.add(server);
       call.lastFailure = outcome;
       call.maybeProcessed ||= !outcome.notSent;
       this.#throwIfEnded(call);
@@ -181,14 +181,14 @@ export class HttpClient {
   }
 
   /** @returns undefined if the request must back off first */
-  #nextMaster(call: Call): Master | undefined {
+  #nextServer(call: Call): Server | undefined {
     const { balancer } = this.#monitor;
-    const master = balancer.pick(call.tried);
-    if (master === undefined || call.lastFailure === undefined) return master;
+    const server = balancer.pick(call.tried);
+    if (server === undefined || call.lastFailure === undefined) return server;
     const remainingMs = call.deadlineMs - this.#options.clock.monotonicMs();
     if (!hasTimeToRetry({ remainingMs, timeoutMs: this.#timeoutMs })) return undefined;
-    if (!isHealthy(master) && balancer.masters.some(isHealthy)) return undefined;
-    if (this.#budget.trySpend()) return master;
+    if (!isHealthy(server) && balancer.servers.some(isHealthy)) return undefined;
+    if (this.#budget.trySpend()) return server;
     this.#options.observer?.retryThrottled();
     return undefined;
   }
@@ -203,13 +203,13 @@ export class HttpClient {
     await this.#platform.timers.sleep(Math.max(waitMs, 1), { signal }).catch(() => undefined);
   }
 
-  async #attempt(call: Call, master: Master): Promise<HttpResponse | TransportError> {
+  async #attempt(call: Call, server: Server): Promise<HttpResponse | TransportError> {
     const { clock, observer } = this.#options;
     const startedAtMs = clock.monotonicMs();
-    const outcome = await this.#exchange(call.request, master, call.deadlineMs - startedAtMs);
+    const outcome = await this.#exchange(call.request, server, call.deadlineMs - startedAtMs);
     const failed = outcome instanceof TransportError;
     observer?.attempted({
-      url: master.url,
+      url: server.url,
       method: call.request.method,
       statusCode: failed ? undefined : outcome.statusCode,
       durationMs: clock.monotonicMs() - startedAtMs,
@@ -218,21 +218,21 @@ export class HttpClient {
     if (failed) return outcome;
     const { statusCode, headers, body } = outcome;
     if (call.request.fencingToken !== undefined && isUnknownPath(outcome))
-      return new TransportError(`${master.url} does not support fenced writes`, true);
+      return new TransportError(`${server.url} does not support fenced writes`, true);
     if (statusCode === 401) this.#transport.expireCredentials();
     if ((statusCode !== 503 && statusCode !== 429) || headers["retry-after"] === undefined) return outcome;
     // The server did not process the request. That may concern one resource only, so a probe decides about its health.
     const seconds = Number(headers["retry-after"]);
-    if (statusCode === 503) this.#monitor.probeSoon(master);
+    if (statusCode === 503) this.#monitor.probeSoon(server);
     else call.retryAfterMs = Math.min(call.retryAfterMs ?? Infinity, seconds >= 0 ? seconds * 1_000 : 1_000);
-    return new TransportError(`${master.url} returned ${statusCode}: ${body.toString("utf8", 0, 300)}`, true);
+    return new TransportError(`${server.url} returned ${statusCode}: ${body.toString("utf8", 0, 300)}`, true);
   }
 
   /** Sends the request once. The deadline, the caller's signal and the health monitor can each abort it. */
-  async #exchange(request: HttpRequest, master: Master, timeoutMs: number): Promise<HttpResponse | TransportError> {
+  async #exchange(request: HttpRequest, server: Server, timeoutMs: number): Promise<HttpResponse | TransportError> {
     const monitor = this.#monitor;
-    const exchange = this.#transport.send(master.url, laneOf(request), withFence(request));
-    const untrack = monitor.track(master, exchange.abort, () => {
+    const exchange = this.#transport.send(server.url, laneOf(request), withFence(request));
+    const untrack = monitor.track(server, exchange.abort, () => {
       if (exchange.responding && request.idempotent) return "resumable";
       return request.idempotent || !exchange.sent ? "retryable" : "unrepeatable";
     });
@@ -247,17 +247,17 @@ export class HttpClient {
     const deadline = this.#platform.timers.after(Math.max(0, Math.ceil(timeoutMs)) + 2, () =>
       exchange.abort(new Error("the request timed out")),
     );
-    const slow = this.#platform.timers.after(monitor.slowAfterMs, () => monitor.probeSoon(master));
+    const slow = this.#platform.timers.after(monitor.slowAfterMs, () => monitor.probeSoon(server));
     try {
       const response = await exchange.response;
-      monitor.heardFrom(master);
+      monitor.heardFrom(server);
       if (response.stream === undefined || response.stream.destroyed) release();
       else response.stream.once("close", release);
       return response;
     } catch (error) {
       release();
-      if (!exchange.aborted) monitor.suspect(master);
-      return new TransportError(`${master.url}: ${connectionFailureText(error)}`, !exchange.sent, { cause: error });
+      if (!exchange.aborted) monitor.suspect(server);
+      return new TransportError(`${server.url}: ${connectionFailureText(error)}`, !exchange.sent, { cause: error });
     } finally {
       deadline.cancel();
       slow.cancel();
@@ -271,7 +271,7 @@ function withFence(request: HttpRequest): OutgoingRequest {
   return { ...request, path: fencedPathPrefix + path, headers: { ...headers, [fencingTokenHeader]: fencingToken } };
 }
 
-/** How a master of an earlier release responds to a fenced write. */
+/** How a server of an earlier release responds to a fenced write. */
 function isUnknownPath({ statusCode, headers }: HttpResponse): boolean {
   return [403, 404, 405].includes(statusCode) && headers[fencedResponseHeader] === undefined;
 }

@@ -1,11 +1,34 @@
-export * from "./internal.ts";
-// These take the place of the exports of the same names above.
-export {
-  createKubeClient,
-  kubeClientFromFile,
-  loadKubeconfig,
-  parseKubeconfig,
-  readKubeconfig,
-  startKubeconfigRelay,
-  startRelay,
-} from "./compat/platform.ts";
+export { createEventRecorder } from "./event-recorder.ts";
+export type { EventRecorder } from "./event-recorder.ts";
+export { createKubeClient, kubeClientFromFile } from "./kube-client.ts";
+export type { BalancedKubeClient } from "./kube-client.ts";
+export { loadKubeconfig, parseKubeconfig, readKubeconfig, renderKubeconfig } from "./kubeconfig.ts";
+export type { ClusterAccess } from "./cluster-access.ts";
+export { startKubeconfigRelay } from "./kubeconfig-relay.ts";
+export type { KubeconfigRelay } from "./kubeconfig-relay.ts";
+export { startRelay } from "./relay.ts";
+export { apiVersionOf, resourcePath, resourceRefs } from "./resource-refs.ts";
+export { ApiError, TransportError } from "./types.ts";
+export type * from "./types.ts";
+export { ensureServiceAccount, serviceAccountToken } from "./service-account-token.ts";
+export type { TokenSource } from "./service-account-token.ts";
+export type { FinalResponse, HttpRequest, ServerEvent } from "./http-client.ts";
+export { typedClient } from "./typed-client.ts";
+export { createInformer } from "./informer/informer.ts";
+export type { InformerOptions } from "./informer/informer.ts";
+export { Indexer, objectKey, splitKey } from "./informer/indexer.ts";
+export type { IndexFunction } from "./informer/indexer.ts";
+export type { CacheSource } from "./informer/listing.ts";
+export { StandbyCache } from "./informer/standby-cache.ts";
+export { namespaceIndex } from "./informer/types.ts";
+export type * from "./informer/types.ts";
+export { createWorkQueue, runWorkers } from "./informer/workqueue.ts";
+export { workQueueMetrics } from "@triarch/telemetry";
+export { runLeaderElection } from "./leader-election/leader-election.ts";
+export type { Fencing } from "./leader-election/fencing.ts";
+export { componentCommand, runComponent } from "./component/component.ts";
+export type { Component, ComponentFlags } from "./component/component.ts";
+export { addLeaderElectionFlags, runElected, validateLeaderElectionFlags } from "./component/elected.ts";
+export type { LeaderElectionFlags } from "./component/elected.ts";
+export { booleanFlag, durationFlag, portFlag, portsFlag } from "./component/flags.ts";
+export { addSecureMetricsFlags } from "./component/secure-metrics.ts";

@@ -1,5 +1,5 @@
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpClient, type HttpClientOptions, type MasterEvent } from "./http-client.ts";
+import { HttpClient, type HttpClientOptions, type ServerEvent } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import type { TokenSource } from "./service-account-token.ts";
 import { typedClient, type Requests, type TypedOptions } from "./typed-client.ts";
@@ -13,12 +13,12 @@ export interface KubeClientOptions extends HttpClientOptions {
   readonly exactIntegers?: boolean;
 }
 
-/** A `KubeClient` whose list of masters can be inspected and replaced. */
+/** A `KubeClient` whose list of servers can be inspected and replaced. */
 export interface BalancedKubeClient extends KubeClient {
   setServers(urls: readonly string[]): void;
-  masters(): readonly { readonly url: string; readonly healthy: boolean }[];
-  onMasterEvent(handler: (event: MasterEvent) => void): void;
-  /** `masters` shows one as unhealthy from now on. The event comes 300 ms later, and not at all if it responds first. */
+  servers(): readonly { readonly url: string; readonly healthy: boolean }[];
+  onServerEvent(handler: (event: ServerEvent) => void): void;
+  /** `servers` shows one as unhealthy from now on. The event comes 300 ms later, and not at all if it responds first. */
   onSuspicion?(handler: () => void): void;
   /** A client for another identity on the same connections. Closing it does nothing. */
   withToken(tokens: TokenSource): KubeClient;
@@ -26,7 +26,7 @@ export interface BalancedKubeClient extends KubeClient {
   fenced(fencingToken: () => string): BalancedKubeClient;
 }
 
-/** A client that follows its kubeconfig: changed masters, certificates and tokens take effect within a second. */
+/** A client that follows its kubeconfig: changed servers, certificates and tokens take effect within a second. */
 export async function kubeClientFromFile(
   file: string,
   options: Omit<KubeClientOptions, "access">,
@@ -58,8 +58,8 @@ function balancedClient(
   return {
     ...typedClient(platform, requests, options),
     setServers: (urls) => http.setServers(urls),
-    masters: () => http.masters(),
-    onMasterEvent: (handler) => http.onMasterEvent(handler),
+    servers: () => http.servers(),
+    onServerEvent: (handler) => http.onServerEvent(handler),
     onSuspicion: (handler) => http.onSuspicion(handler),
     withToken: (tokens) => typedClient(platform, withToken(requests, tokens), options),
     fenced: (fencingToken) => balancedClient(platform, http, options, withFencingToken(requests, fencingToken)),

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import type { ClusterAccess, ExecPlugin, Impersonation } from "./cluster-access.ts";
 
-/** The extension of a cluster entry that lists every master. Other programs ignore it. */
+/** The extension of a cluster entry that lists every server. Other programs ignore it. */
 export const serversExtension = "triarch.dev/servers";
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -45,7 +45,7 @@ export async function accessOf(cluster: Fields, user: Fields, files: ReferencedF
   };
 }
 
-/** The list of masters applies only while `server` is the one that it was written for. */
+/** The list of servers applies only while `server` is the one that it was written for. */
 function serversOf(cluster: Fields): readonly string[] {
   const server = stringOf(cluster["server"]) ?? fail("the cluster has no server");
   const extension = fieldsOf(entryNamed(cluster["extensions"], serversExtension)?.["extension"]);

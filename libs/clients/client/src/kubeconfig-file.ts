@@ -1,7 +1,7 @@
-// Follows a kubeconfig on disk, so that a running process picks up new masters, certificates and tokens.
+// Follows a kubeconfig on disk, so that a running process picks up new servers, certificates and tokens.
 import { serialQueue, type Timer } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { readKubeconfig } from "./kubeconfig.ts";
 

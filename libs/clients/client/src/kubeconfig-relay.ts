@@ -1,7 +1,7 @@
-// A relay to the masters of a kubeconfig file, which it follows.
+// A relay to the servers of a kubeconfig file, which it follows.
 import { seededRng } from "@triarch/base";
 import type { WithPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import { startRelay, type ReloadableRelay } from "./relay.ts";
@@ -41,7 +41,7 @@ export async function startKubeconfigRelay(
       knock: (url) => transport.knock(url),
       subscribe: (url, handlers) => transport.subscribe(url, handlers),
       onChange: (url, healthy) => {
-        logger?.info({ url }, healthy ? "master is healthy" : "master is unhealthy");
+        logger?.info({ url }, healthy ? "server is healthy" : "server is unhealthy");
         onChange?.(url, healthy);
       },
     },
@@ -51,7 +51,7 @@ export async function startKubeconfigRelay(
     access = changed;
     transport.setAccess(changed);
     relay.setBackends(backendsOf(changed));
-    logger?.info({ masters: changed.servers }, "reloaded kubeconfig");
+    logger?.info({ servers: changed.servers }, "reloaded kubeconfig");
   }, logger);
   return {
     ...relay,

@@ -2,7 +2,7 @@
 import { dirname, resolve } from "node:path";
 import { stringify } from "yaml";
 import { decodeText } from "@triarch/base";
-import { parseYaml } from "@triarch/config-file/internal";
+import { parseYaml } from "@triarch/config-file";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { accessOf, entryNamed, fail, fieldsOf, serversExtension, stringOf, type Fields } from "./kubeconfig-entries.ts";

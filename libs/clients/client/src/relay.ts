@@ -1,11 +1,11 @@
-// One address for clients that know only one, such as kubectl: TCP pass-through to a healthy master. A connection whose
-// TLS handshake has had no reply moves to another master unnoticed. An established one can only be reset.
+// One address for clients that know only one, such as kubectl: TCP pass-through to a healthy server. A connection whose
+// TLS handshake has had no reply moves to another server unnoticed. An established one can only be reset.
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import type { Clock, Rng } from "@triarch/base";
-import { limitConnections } from "@triarch/listener/internal";
+import { joinStreams, limitConnections, resetStream } from "@triarch/net";
 import type { Platform, PlatformTimer, WithPlatform } from "@triarch/platform";
-import { isHealthy, type Master } from "./balancer.ts";
+import { isHealthy, type Server } from "./balancer.ts";
 import { HealthMonitor, type ProbeResult } from "./health-monitor.ts";
 import type { Subscribe } from "./heartbeats.ts";
 import { tcpAddressOf } from "./tcp-address.ts";
@@ -23,23 +23,25 @@ export interface RelayOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** `https://host:port` of every master. */
+  /** `https://host:port` of every server. */
   readonly backends: readonly string[];
   /**
-   * Whether a master is ready; called every `probeIntervalMs`, one call at a time. False: it gets no new connections.
+   * Whether a server is ready; called every `probeIntervalMs`, one call at a time. False: it gets no new connections.
    * A rejection ejects it; after three in a row its connections are reset.
    */
   readonly probe: (url: string) => Promise<ProbeResult>;
   readonly probeIntervalMs?: number;
-  /** Whether a master accepts a TCP connection, which shows its distance. Without it, the timing is that of a LAN. */
+  /** Whether a server accepts a TCP connection, which shows its distance. Without it, the timing is that of a LAN. */
   readonly knock?: (url: string) => Promise<boolean>;
-  /** Opens the heartbeat stream of a master. While its heartbeats are on time, it is rarely probed. */
+  /** Opens the heartbeat stream of a server. While its heartbeats are on time, it is rarely probed. */
   readonly subscribe?: Subscribe;
-  /** How long a client has to get its first byte from a master, and to close after the master has. Default: 30 s. */
+  /** How long a client has to get its first byte from a server. Default: 30 s. */
   readonly clientTimeoutMs?: number;
+  /** How long a connection may be silent once one side has ended. Default: `endedSilenceMs`. */
+  readonly silenceMs?: number;
   readonly rng: Rng;
   readonly clock?: Clock;
-  /** A master became healthy or unhealthy. */
+  /** A server became healthy or unhealthy. */
   readonly onChange?: (url: string, healthy: boolean) => void;
 }
 
@@ -48,10 +50,10 @@ export interface Relay {
   close(): Promise<void>;
 }
 
-/** A relay whose masters can change while its port stays open. */
+/** A relay whose servers can change while its port stays open. */
 export interface ReloadableRelay extends Relay {
   setBackends(urls: readonly string[]): void;
-  masters(): readonly { readonly url: string; readonly healthy: boolean; readonly connections: number }[];
+  servers(): readonly { readonly url: string; readonly healthy: boolean; readonly connections: number }[];
 }
 
 /** @throws Error with `code` EADDRINUSE when the port is taken */
@@ -62,7 +64,7 @@ export async function startRelay(options: RelayOptions, { platform }: WithPlatfo
   const server = platform.network.createServer({ ...socketOptions, pauseOnConnect: true }, (client) => {
     clients.add(client);
     client.once("close", () => clients.delete(client));
-    new RelayedConnection(platform, client, monitor, options.clientTimeoutMs ?? clientTimeoutMsDefault).dial();
+    new RelayedConnection(platform, client, monitor, options).dial();
   });
   limitConnections(server, connectionsMax);
   await once(server.listen(options.port, options.host), "listening");
@@ -70,8 +72,12 @@ export async function startRelay(options: RelayOptions, { platform }: WithPlatfo
   return {
     port: (server.address() as AddressInfo).port,
     setBackends: (urls) => balancer.setServers(urls),
-    masters: () =>
-      balancer.masters.map((master) => ({ url: master.url, healthy: isHealthy(master), connections: master.inflight })),
+    servers: () =>
+      balancer.servers.map((apiServer) => ({
+        url: apiServer.url,
+        healthy: isHealthy(apiServer),
+        connections: apiServer.inflight,
+      })),
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
@@ -85,21 +91,27 @@ class RelayedConnection {
   readonly #platform: Platform;
   readonly #client: Socket;
   readonly #monitor: HealthMonitor;
-  readonly #tried = new Set<Master>();
-  readonly #timeoutMs: number;
-  /** Runs until the master's first byte and after its last. In between, the master's own timeouts apply. */
-  #deadline: PlatformTimer | undefined;
+  readonly #silenceMs: number | undefined;
+  readonly #tried = new Set<Server>();
+  /** Runs until the server's first byte. From then on, the server's own timeouts apply. */
+  readonly #deadline: PlatformTimer;
+  /** The connection to a server that has not replied yet. */
   #backend: Socket | undefined;
-  /** What the client has sent; undefined once it is no longer safe to send that to another master. */
+  /** What the client has sent; undefined once it is no longer safe to send that to another server. */
   #hello: Buffer | undefined = Buffer.alloc(0);
 
-  constructor(platform: Platform, client: Socket, monitor: HealthMonitor, timeoutMs: number) {
+  constructor(
+    platform: Platform,
+    client: Socket,
+    monitor: HealthMonitor,
+    { clientTimeoutMs = clientTimeoutMsDefault, silenceMs }: RelayOptions,
+  ) {
     this.#platform = platform;
     this.#client = client;
     this.#monitor = monitor;
-    this.#timeoutMs = timeoutMs;
-    this.#startDeadline();
-    client.once("close", () => this.#deadline?.cancel());
+    this.#silenceMs = silenceMs;
+    this.#deadline = platform.timers.after(clientTimeoutMs, () => client.destroy()).unref();
+    client.once("close", () => this.#deadline.cancel());
     client.on("error", () => client.destroy()).once("close", () => this.#backend?.destroy());
     client.on("data", (chunk: Buffer) => {
       if (this.#hello === undefined) return;
@@ -108,42 +120,43 @@ class RelayedConnection {
     });
   }
 
-  /** Connects the client to the next master, or resets it when it cannot move or none is left. */
+  /** Connects the client to the next server, or resets it when it cannot move or none is left. */
   dial(): void {
     const client = this.#client;
     const monitor = this.#monitor;
     const hello = this.#hello;
-    const master = monitor.balancer.pick(this.#tried);
+    const server = monitor.balancer.pick(this.#tried);
     if (client.destroyed) return;
-    if (master === undefined || hello === undefined) return reset(client);
-    this.#tried.add(master);
-    const backend = (this.#backend = connectTo(this.#platform, master.url));
+    if (server === undefined || hello === undefined) return resetStream(client);
+    this.#tried.add(server);
+    const backend = (this.#backend = connectTo(this.#platform, server.url));
     const untrack = monitor.track(
-      master,
+      server,
       (reason) => backend.destroy(reason),
       () => (this.#hello === undefined ? "unrepeatable" : "retryable"),
     );
     const slow = this.#platform.timers.after(
       monitor.slowAfterMs,
-      () => this.#hello !== undefined && monitor.probeSoon(master),
+      () => this.#hello !== undefined && monitor.probeSoon(server),
     );
+    const establish = (first?: Buffer): void => {
+      if (this.#backend !== backend) return;
+      this.#backend = this.#hello = undefined;
+      this.#deadline.cancel();
+      client.unpipe(backend);
+      if (first !== undefined) client.write(first);
+      joinStreams(client, backend, { timers: this.#platform.timers, silenceMs: this.#silenceMs });
+    };
     backend.once("connect", () => {
       backend.write(hello);
-      backend.on("data", () => {
-        this.#hello = undefined;
-        monitor.heardFrom(master);
-      });
-      backend.once("data", () => this.#deadline?.cancel());
-      backend.once("end", () => {
-        this.#hello = undefined;
-        this.#startDeadline();
-      });
-      client.pipe(backend).pipe(client);
+      backend.on("data", () => monitor.heardFrom(server));
+      backend.once("data", establish).once("end", establish);
+      client.pipe(backend);
     });
     backend.on("error", () => {
+      if (this.#backend !== backend) return;
       client.unpipe(backend).pause();
-      backend.unpipe(client);
-      if (this.#hello !== undefined) monitor.suspect(master);
+      if (this.#hello !== undefined) monitor.suspect(server);
       this.dial();
     });
     backend.once("close", () => {
@@ -151,21 +164,10 @@ class RelayedConnection {
       untrack();
     });
   }
-
-  #startDeadline(): void {
-    this.#deadline?.cancel();
-    this.#deadline = this.#platform.timers.after(this.#timeoutMs, () => this.#client.destroy()).unref();
-  }
 }
 
 function connectTo(platform: Platform, url: string): Socket {
   const socket = platform.network.connect({ ...socketOptions, ...tcpAddressOf(url) });
   socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error("the connection timed out")));
   return socket.once("connect", () => socket.setTimeout(0));
-}
-
-/** A socket that is already shutting down cannot be reset. */
-function reset(socket: Socket): void {
-  if (socket.writableEnded) socket.destroySoon();
-  else socket.resetAndDestroy();
 }

@@ -1,5 +1,5 @@
 // Holds requests until their pool can take them. undici's own queue cannot drop an aborted request, and it opens a
-// connection for every request of a burst, although on a busy master a handshake costs more than the wait.
+// connection for every request of a burst, although on a busy server a handshake costs more than the wait.
 import { Pool, type Dispatcher } from "undici";
 import type { Exchange } from "./exchange.ts";
 

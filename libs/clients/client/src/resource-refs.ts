@@ -28,6 +28,7 @@ export const resourceRefs = {
   endpointSlices: ref("discovery.k8s.io", "v1", "endpointslices", "EndpointSlice"),
   events: ref("", "v1", "events", "Event"),
   horizontalPodAutoscalers: ref("autoscaling", "v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler"),
+  ingresses: ref("networking.k8s.io", "v1", "ingresses", "Ingress"),
   ipAddresses: ref("networking.k8s.io", "v1", "ipaddresses", "IPAddress", false),
   jobs: ref("batch", "v1", "jobs", "Job"),
   leases: ref("coordination.k8s.io", "v1", "leases", "Lease"),

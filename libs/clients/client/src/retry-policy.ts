@@ -15,7 +15,7 @@ export function hasTimeToRetry(time: { readonly remainingMs: number; readonly ti
   return time.remainingMs >= Math.min(retryMarginMs, time.timeoutMs / 10);
 }
 
-/** The wait after every master has failed `round` + 1 times. It is never shorter than the server's Retry-After. */
+/** The wait after every server has failed `round` + 1 times. It is never shorter than the server's Retry-After. */
 export function backoffMs(round: number, retryAfterMs: number, rng: Rng): number {
   const exponentialMs = backoffDelayMs(round, { firstMs: backoffFirstMs, maxMs: backoffMaxMs }) * (0.5 + rng.next());
   return Math.max(exponentialMs, retryAfterMs * (1 + rng.next() / 4));

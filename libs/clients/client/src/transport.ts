@@ -1,4 +1,4 @@
-// Connections and credentials. Each master has a separate pool for each lane, so that no kind of traffic waits for another.
+// Connections and credentials. Each server has a separate pool for each lane, so that no kind of traffic waits for another.
 import type { SecureContext } from "node:tls";
 import { Pool, ProxyAgent, type Dispatcher } from "undici";
 import { heartbeatsContentType, heartbeatsParameter } from "@triarch/apimachinery";
@@ -12,9 +12,9 @@ import type { HeartbeatHandlers } from "./heartbeats.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { tcpAddressOf } from "./tcp-address.ts";
 
-/** Connections per master. Further requests wait for one, within their deadline. */
+/** Connections per server. Further requests wait for one, within their deadline. */
 const connectionsMax = { request: 64, lease: 64, stream: 8_192, probe: 2 } as const;
-/** A probe times out after 5 s, counted in ticks so that a pause of this process is not blamed on the master. */
+/** A probe times out after 5 s, counted in ticks so that a pause of this process is not blamed on the server. */
 const probeTickMs = 100;
 const probeTicksMax = 50;
 /** A later response would be to a repeated SYN, and show no distance. */
@@ -47,7 +47,7 @@ interface TransportOptions {
   readonly userAgent: string;
 }
 
-/** Sends single requests to a given master. It never retries. */
+/** Sends single requests to a given server. It never retries. */
 export class Transport {
   readonly #platform: Platform;
   readonly #options: TransportOptions;
@@ -113,7 +113,7 @@ export class Transport {
     return exchange;
   }
 
-  /** Checks `/readyz`. A closed port means "not ready": a draining master still finishes its requests. */
+  /** Checks `/readyz`. A closed port means "not ready": a draining server still finishes its requests. */
   async probe(url: string): Promise<ProbeResult> {
     const exchange = this.send(url, "probe", { method: "GET", path: "/readyz" });
     let ticks = 0;
@@ -135,7 +135,7 @@ export class Transport {
     }
   }
 
-  /** Whether the master accepts a TCP connection. Behind a proxy, that is not tried. */
+  /** Whether the server accepts a TCP connection. Behind a proxy, that is not tried. */
   knock(url: string): Promise<boolean> {
     if (this.#access.proxyUrl !== undefined) return Promise.resolve(false);
     const { network, timers } = this.#platform;
@@ -149,7 +149,7 @@ export class Transport {
     });
   }
 
-  /** Follows a master's heartbeats. @returns a function that cancels the subscription */
+  /** Follows a server's heartbeats. @returns a function that cancels the subscription */
   subscribe(url: string, handlers: HeartbeatHandlers): () => void {
     const exchange = this.send(url, "stream", { method: "GET", path: `/readyz?${heartbeatsParameter}` });
     const cancel = (): void => exchange.abort(new Error("the subscription was cancelled"));
@@ -172,7 +172,7 @@ export class Transport {
     await Promise.all(pools.map((pool) => pool.destroy()));
   }
 
-  /** A busy master serves open connections long before it accepts new ones, so a renewal must find one open. */
+  /** A busy server serves open connections long before it accepts new ones, so a renewal must find one open. */
   #warmLeaseLane(url: string): void {
     const { clock } = this.#options;
     const server = this.#servers.get(url);

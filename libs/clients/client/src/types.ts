@@ -51,7 +51,7 @@ export class ApiError extends Error {
   }
 }
 
-/** No master could be reached, or the outcome of a non-idempotent request is unknown. */
+/** No server could be reached, or the outcome of a non-idempotent request is unknown. */
 export class TransportError extends Error {
   override readonly name = "TransportError";
   /** True if the request provably never reached a server. If false, it may have been processed. */
@@ -92,8 +92,8 @@ export interface ObjectKey {
 export type PatchType = "json" | "merge" | "strategic" | "apply";
 
 /**
- * Typed access to the API over the load balancer: requests are spread over healthy masters, idempotent ones are
- * retried on another master at once, others only when provably not sent. Rejects with `ApiError` or `TransportError`.
+ * Typed access to the API over the load balancer: requests are spread over healthy servers, idempotent ones are
+ * retried on another server at once, others only when provably not sent. Rejects with `ApiError` or `TransportError`.
  */
 export interface KubeClient {
   get<T extends KubeObject>(ref: ResourceRef, key: ObjectKey, options?: { readonly signal?: AbortSignal }): Promise<T>;
@@ -133,7 +133,7 @@ export interface KubeClient {
     object: KubeObject,
   ): Promise<T>;
   /**
-   * One watch connection; ends when the server closes it or its master dies (informers resume elsewhere).
+   * One watch connection; ends when the server closes it or its server dies (informers resume elsewhere).
    * @throws ApiError when the request is rejected; an ERROR event is yielded
    */
   watch<T extends KubeObject>(ref: ResourceRef, options: WatchOptions): AsyncIterable<WatchEvent<T>>;

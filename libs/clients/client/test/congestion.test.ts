@@ -9,7 +9,7 @@ function graceAfter(...runs: (readonly [checks: number, latencyMs: number])[]): 
 
 t.test("only sustained slowness delays failover", async (t) => {
   t.equal(graceAfter([100, 0]), 0);
-  t.equal(graceAfter([100, 0], [1, 30_000]), 0, "a master was frozen");
+  t.equal(graceAfter([100, 0], [1, 30_000]), 0, "a server was frozen");
   t.ok(graceAfter([30, 150]) > 2_000, "every check is slow");
   t.equal(graceAfter([1_000, 30_000]), 5_000, "the delay is bounded");
   t.equal(graceAfter([1_000, 30_000], [90, 0]), 0, "and ends with the load");

@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import t, { type Test } from "tap";
 import { seededRng, systemClock } from "@triarch/base";
-import { kubeClientFromFile, parseKubeconfig, renderKubeconfig, startKubeconfigRelay } from "@triarch/client/internal";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { kubeClientFromFile, parseKubeconfig, renderKubeconfig, startKubeconfigRelay } from "@triarch/client";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { json } from "./support.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "triarch-client-"));
@@ -119,7 +119,7 @@ t.test("a credential plugin runs once, and again after a 401", async (t) => {
   await t.rejects((await clientOf(t, kubeconfig({ server }, { exec: missing })))(), /not found\. Install it/);
 });
 
-t.test("a running client picks up a renewed certificate and a new master", async (t) => {
+t.test("a running client picks up a renewed certificate and a new server", async (t) => {
   const renew = async (commonName: string): Promise<void> => {
     const pair = await issueCertificate(ca, { commonName, usages: ["client"], ...validity });
     write("client.crt", pair.certificatePem);
@@ -135,14 +135,14 @@ t.test("a running client picks up a renewed certificate and a new master", async
   await t.resolves(waitFor(async () => (await get())["name"] === "second"));
 });
 
-t.test("the balancer reloads on an open port and moves a handshake off a hung master", async (t) => {
+t.test("the balancer reloads on an open port and moves a handshake off a hung server", async (t) => {
   const hung = await listen(t, createTcpServer());
   const kubeconfigFile = write("balancer", kubeconfig({ server: hung }));
   const relay = await startKubeconfigRelay({ host: "127.0.0.1", port: 0, kubeconfigFile }, { platform });
   t.teardown(() => relay.close());
   const socket = connectTls({ host: "127.0.0.1", port: relay.port, ca: ca.certificatePem, servername: "localhost" });
   const handshake = once(socket, "secureConnect");
-  await waitFor(() => relay.masters()[0]?.connections === 1);
+  await waitFor(() => relay.servers()[0]?.connections === 1);
 
   write("balancer", "a: [");
   await t.rejects(relay.reload(), /not valid YAML/);
@@ -153,7 +153,7 @@ t.test("the balancer reloads on an open port and moves a handshake off a hung ma
   socket.destroy();
 });
 
-t.test("an edited server overrides the list of masters", async (t) => {
+t.test("an edited server overrides the list of servers", async (t) => {
   const access = { servers: ["https://127.0.0.1:2"], insecureSkipTlsVerify: false };
   const text = renderKubeconfig({ cluster: "a", user: "a" }, "https://127.0.0.1:1", access);
   const edited = text.replace("server: https://127.0.0.1:1", "server: https://127.0.0.1:3");

@@ -1,6 +1,7 @@
 import t from "tap";
 import type { Event, ObjectMeta } from "@triarch/apimachinery";
-import { ManualClock, seededRng } from "@triarch/base";
+import { seededRng } from "@triarch/base";
+import { FakeClock } from "@triarch/test-support";
 import { createEventRecorder } from "../src/event-recorder.ts";
 import { ApiError, type KubeClient } from "../src/types.ts";
 
@@ -18,7 +19,7 @@ t.test("a repeated Event raises the count of the first, until that has expired",
       return Object.assign(event, patch);
     },
   } as unknown as KubeClient;
-  const recorder = createEventRecorder({ client, component: "kubelet", clock: new ManualClock(), rng: seededRng(1) });
+  const recorder = createEventRecorder({ client, component: "kubelet", clock: new FakeClock(), rng: seededRng(1) });
   const record = async (...reasons: string[]) => {
     for (const reason of reasons) recorder.event({ namespace: "shop", name: "web" }, "Warning", reason, "it failed");
     await recorder.flush();

@@ -1,24 +1,24 @@
 import { once } from "node:events";
 import t, { type Test } from "tap";
 import { seededRng, systemClock, type Clock } from "@triarch/base";
-import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { createKubeClient, resourceRefs, type KubeClient } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
-import { FakeClock, waitFor } from "@triarch/time";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { backoffMs, RetryBudget } from "../src/retry-policy.ts";
-import { fakeMaster, json, skippingClock, type FakeMaster } from "./support.ts";
+import { fakeServer, json, skippingClock, type FakeServer } from "./support.ts";
 
 const { pods, leases } = resourceRefs;
 const key = { namespace: "default", name: "a" };
 const pod = { metadata: key };
 
-const serve: FakeMaster["handle"] = (request, response) => {
+const serve: FakeServer["handle"] = (request, response) => {
   if (request.url?.includes("watch=true")) response.write(`${JSON.stringify({ type: "ADDED", object: pod })}\n`);
   else json(response, 200, pod);
 };
 
 /** The client knows only `first` until `addSecond`, so a test knows where its work runs. */
 async function cluster(t: Test, options: { requestTimeoutMs?: number; clock?: Clock } = {}) {
-  const [first, second] = await Promise.all([fakeMaster(serve), fakeMaster(serve)]);
+  const [first, second] = await Promise.all([fakeServer(serve), fakeServer(serve)]);
   const access = { servers: [first.url], insecureSkipTlsVerify: false };
   const client = createKubeClient(
     { access, clock: systemClock, rng: seededRng(1), userAgent: "test", ...options },
@@ -35,7 +35,7 @@ async function openWatch(client: KubeClient): Promise<AsyncIterator<unknown>> {
 }
 
 for (const fault of ["hung", "noQuorum"] as const) {
-  t.test(`${fault}: reads and watches leave the master, and a create is not repeated`, async (t) => {
+  t.test(`${fault}: reads and watches leave the server, and a create is not repeated`, async (t) => {
     const { client, first, second, addSecond } = await cluster(t);
     const watch = await openWatch(client);
     first.handle = () => undefined;
@@ -48,11 +48,11 @@ for (const fault of ["hung", "noQuorum"] as const) {
     await t.rejects(watch.next(), /watch was interrupted/);
     t.match(await create, { name: "TransportError", notSent: false });
     t.notMatch(second.seen.join(), /POST/);
-    t.match(client.masters()[0], { healthy: false });
+    t.match(client.servers()[0], { healthy: false });
   });
 }
 
-t.test("a request waits for the only master through an election", async (t) => {
+t.test("a request waits for the only server through an election", async (t) => {
   const { client, first } = await cluster(t);
   first.fault = "noQuorum";
   first.handle = (request, response) => void waitFor(() => first.probes >= 2).then(() => serve(request, response));
@@ -154,7 +154,7 @@ t.test("the retry budget and the back-off are bounded", async (t) => {
 });
 
 t.test("a write that may have been applied is sent once", async (t) => {
-  const failures: Record<string, FakeMaster["handle"]> = {
+  const failures: Record<string, FakeServer["handle"]> = {
     reset: (request) => request.socket.resetAndDestroy(),
     close: (request) => request.socket.end(),
     429: (_request, response) => json(response, 429, {}),

@@ -1,12 +1,12 @@
 import t from "tap";
 import { seededRng } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { HealthMonitor } from "../src/health-monitor.ts";
 
 const stepMs = 50;
 
-/** Two masters whose checks have taken `latencyMs` for a minute. The first then hangs with one safe request in flight. */
+/** Two servers whose checks have taken `latencyMs` for a minute. The first then hangs with one safe request in flight. */
 async function hangAfter(latencyMs: number, handshakeMs?: number) {
   const clock = new FakeClock();
   let hung = false;
@@ -26,29 +26,29 @@ async function hangAfter(latencyMs: number, handshakeMs?: number) {
         else clock.after(latencyMs, () => resolve(true));
       }),
   });
-  const master = monitor.balancer.masters[0]!;
+  const server = monitor.balancer.servers[0]!;
   const step = () => clock.pass(stepMs);
   monitor.start();
   while (clock.monotonicMs() < 60_000) await step();
 
   probes = 0;
-  for (; clock.monotonicMs() < 70_000; await step()) monitor.probeSoon(master);
+  for (; clock.monotonicMs() < 70_000; await step()) monitor.probeSoon(server);
   const probesPerSecond = probes / 10;
 
   hung = true;
   let movedAfterMs: number | undefined;
   monitor.track(
-    master,
+    server,
     () => (movedAfterMs ??= clock.monotonicMs() - 70_000),
     () => "retryable",
   );
-  for (; clock.monotonicMs() < 80_000; await step()) monitor.probeSoon(master);
+  for (; clock.monotonicMs() < 80_000; await step()) monitor.probeSoon(server);
   const result = { probesPerSecond, movedAfterMs: movedAfterMs ?? Infinity };
   monitor.close();
   return result;
 }
 
-t.test("on an idle cluster, a slow request triggers a check and leaves a hung master at once", async (t) => {
+t.test("on an idle cluster, a slow request triggers a check and leaves a hung server at once", async (t) => {
   const { probesPerSecond, movedAfterMs } = await hangAfter(0);
   t.ok(probesPerSecond >= 19, `${probesPerSecond} checks a second`);
   t.ok(movedAfterMs <= 200, `moved after ${movedAfterMs} ms`);
@@ -60,7 +60,7 @@ t.test("on a saturated cluster, failover adds little load but still happens", as
   t.ok(movedAfterMs >= 4_000 && movedAfterMs <= 7_000, `moved after ${movedAfterMs} ms`);
 });
 
-t.test("a silent master is reported as lost once, and only while another is healthy", async (t) => {
+t.test("a silent server is reported as lost once, and only while another is healthy", async (t) => {
   const clock = new FakeClock();
   const hung = new Map<string, (ready: boolean) => void>([["https://b", () => undefined]]);
   const lost: string[] = [];
@@ -81,12 +81,12 @@ t.test("a silent master is reported as lost once, and only while another is heal
   monitor.close();
 });
 
-t.test("slow checks of a master whose kernel is quick still mean saturation", async (t) => {
+t.test("slow checks of a server whose kernel is quick still mean saturation", async (t) => {
   const { movedAfterMs } = await hangAfter(200, 1);
   t.ok(movedAfterMs >= 4_000 && movedAfterMs <= 7_000, `moved after ${movedAfterMs} ms`);
 });
 
-t.test("a distant master has the time to repeat a lost packet, and no more", async (t) => {
+t.test("a distant server has the time to repeat a lost packet, and no more", async (t) => {
   const { movedAfterMs } = await hangAfter(150, 150);
   t.ok(movedAfterMs >= 650 && movedAfterMs <= 900, `moved after ${movedAfterMs} ms`);
 });

@@ -1,5 +1,5 @@
 import t from "tap";
-import { parseKubeconfig, renderKubeconfig } from "@triarch/client/internal";
+import { parseKubeconfig, renderKubeconfig } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const access = {
@@ -10,7 +10,7 @@ const access = {
   insecureSkipTlsVerify: false,
 };
 
-t.test("a rendered kubeconfig can be parsed again, with all masters", async (t) => {
+t.test("a rendered kubeconfig can be parsed again, with all servers", async (t) => {
   const text = renderKubeconfig({ cluster: "triarch", user: "admin" }, "https://127.0.0.1:6443", access);
   t.match(text, "server: https://127.0.0.1:6443");
   t.same(await parseKubeconfig(text, "f", { platform }), access);

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import t from "tap";
 import { seededRng } from "@triarch/base";
-import { startRelay } from "@triarch/client/internal";
+import { startRelay } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 
 async function echo(name: string): Promise<{ url: string; server: Server; sockets: Set<Socket> }> {
@@ -55,7 +55,7 @@ t.test("connections go to a healthy backend; those of a dead one are closed imme
   for (const link of [...links, ...after]) link.socket.destroy();
 });
 
-t.test("requests continue on a busy or draining master, and leave an unresponsive one", async (t) => {
+t.test("requests continue on a busy or draining server, and leave an unresponsive one", async (t) => {
   const busy = await echo("busy");
   const looks: PromiseWithResolvers<boolean>[] = [];
   const changes: boolean[] = [];

@@ -6,14 +6,14 @@ import t, { type Test } from "tap";
 import { buildConnector, Pool } from "undici";
 import { systemClock } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { Exchange } from "../src/exchange.ts";
 import { RequestQueue } from "../src/request-queue.ts";
 import { Transport } from "../src/transport.ts";
-import { fakeMaster } from "./support.ts";
+import { fakeServer } from "./support.ts";
 
 /** Handshakes and responses wait until the test releases them. */
-async function slowMaster(t: Test, connections: number) {
+async function slowServer(t: Test, connections: number) {
   const seen: string[] = [];
   const responses: ServerResponse[] = [];
   const handshakes: (() => void)[] = [];
@@ -43,7 +43,7 @@ async function slowMaster(t: Test, connections: number) {
 }
 
 t.test("aborted requests are not sent, and close no connection", async (t) => {
-  const { seen, responses, handshakes, send } = await slowMaster(t, 1);
+  const { seen, responses, handshakes, send } = await slowServer(t, 1);
   const expired = Array.from({ length: 20 }, (_, i) => send(`/expired-${i}`));
   const live = send("/live");
   await waitFor(() => handshakes.length === 1);
@@ -58,7 +58,7 @@ t.test("aborted requests are not sent, and close no connection", async (t) => {
 });
 
 t.test("a burst opens a few connections at a time, up to the limit", async (t) => {
-  const { seen, responses, handshakes, send } = await slowMaster(t, 10);
+  const { seen, responses, handshakes, send } = await slowServer(t, 10);
   const burst = Array.from({ length: 11 }, (_, i) => send(`/${i}`));
   for (let connected = 0; connected < 10; connected++) {
     await waitFor(() => seen.length === connected && handshakes.length >= Math.min(10, connected + 4));
@@ -73,18 +73,18 @@ t.test("a burst opens a few connections at a time, up to the limit", async (t) =
   t.equal(handshakes.length, 10);
 });
 
-t.test("a client that uses Leases keeps a connection for them open to every master", async (t) => {
-  const master = await fakeMaster((_, response) => response.end());
-  const other = await fakeMaster((_, response) => response.end());
-  const access = { servers: [master.url, other.url], insecureSkipTlsVerify: false };
+t.test("a client that uses Leases keeps a connection for them open to every server", async (t) => {
+  const server = await fakeServer((_, response) => response.end());
+  const other = await fakeServer((_, response) => response.end());
+  const access = { servers: [server.url, other.url], insecureSkipTlsVerify: false };
   const transport = new Transport(systemPlatform, { access, clock: systemClock, userAgent: "test" });
-  t.teardown(() => Promise.all([transport.close(), master.kill(), other.kill()]));
-  await transport.probe(master.url);
+  t.teardown(() => Promise.all([transport.close(), server.kill(), other.kill()]));
+  await transport.probe(server.url);
   await transport.send(other.url, "lease", { method: "GET", path: "/lease" }).response;
-  t.equal(master.probes, 1);
-  await transport.probe(master.url);
-  await waitFor(() => master.probes === 3);
-  await transport.probe(master.url);
-  master.stopAccepting();
-  t.equal((await transport.send(master.url, "lease", { method: "GET", path: "/lease" }).response).statusCode, 200);
+  t.equal(server.probes, 1);
+  await transport.probe(server.url);
+  await waitFor(() => server.probes === 3);
+  await transport.probe(server.url);
+  server.stopAccepting();
+  t.equal((await transport.send(server.url, "lease", { method: "GET", path: "/lease" }).response).statusCode, 200);
 });

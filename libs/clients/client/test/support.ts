@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { systemClock, type Clock } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 
-/** A master made of one plain HTTP server whose behaviour the test sets. */
-export interface FakeMaster {
+/** A server made of one plain HTTP server whose behaviour the test sets. */
+export interface FakeServer {
   readonly url: string;
   readonly seen: string[];
   /** The result of `/readyz`. */
@@ -18,24 +18,24 @@ export interface FakeMaster {
   kill(): Promise<void>;
 }
 
-export async function fakeMaster(handle: FakeMaster["handle"]): Promise<FakeMaster> {
+export async function fakeServer(handle: FakeServer["handle"]): Promise<FakeServer> {
   const sockets = new Set<Socket>();
   const server: Server = createServer((request, response) => {
     if (request.url === "/readyz") {
-      master.probes += 1;
-      if (master.fault === "noQuorum") response.writeHead(503).end("[-]etcd failed: reason withheld\n");
-      else if (master.fault !== "hung") response.writeHead(master.ready ? 200 : 503).end();
+      apiServer.probes += 1;
+      if (apiServer.fault === "noQuorum") response.writeHead(503).end("[-]etcd failed: reason withheld\n");
+      else if (apiServer.fault !== "hung") response.writeHead(apiServer.ready ? 200 : 503).end();
       return;
     }
-    master.seen.push(`${request.method} ${request.url}`);
-    master.handle(request, response);
+    apiServer.seen.push(`${request.method} ${request.url}`);
+    apiServer.handle(request, response);
   });
   server.on("connection", (socket) => {
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const master: FakeMaster = {
+  const apiServer: FakeServer = {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     seen: [],
     ready: true,
@@ -48,7 +48,7 @@ export async function fakeMaster(handle: FakeMaster["handle"]): Promise<FakeMast
         for (const socket of sockets) socket.resetAndDestroy();
       }),
   };
-  return master;
+  return apiServer;
 }
 
 export function json(

@@ -28,7 +28,7 @@ export function classesByResource(classes: readonly DeviceClass[]): Map<string, 
   const winners = new Map<string, DeviceClass>();
   for (const deviceClass of classes) {
     winners.set(implicitPrefix + deviceClass.metadata?.name, deviceClass);
-    const resource = deviceClass.spec.extendedResourceName;
+    const resource = deviceClass.spec?.extendedResourceName;
     if (resource === undefined) continue;
     const rival = winners.get(resource);
     if (rival === undefined || takesPrecedence(deviceClass, rival)) winners.set(resource, deviceClass);

@@ -1,5 +1,5 @@
 export { Allocator, podStepsMax } from "./allocator.ts";
-export type { Allocation, AllocationFailure } from "./allocator.ts";
+export type { Allocation } from "./allocator.ts";
 export { bindingProgress } from "./binding-conditions.ts";
 export {
   claimFinalizer,
@@ -16,7 +16,6 @@ export {
 } from "./claims.ts";
 export type { Claim } from "./claims.ts";
 export { extendedRequests } from "./extended-resources.ts";
-export type { ExtendedRequests } from "./extended-resources.ts";
 export { DeviceInventory } from "./inventory.ts";
 export { currentSlices, poolId } from "./pool.ts";
 export type { DeviceNode } from "./pool.ts";

@@ -37,7 +37,7 @@ export type Request = readonly Alternative[];
 /** @throws SearchEnd "invalidClaim" if a class does not exist, or "stepsExhausted" */
 export function resolveRequests(claims: readonly Claim[], inventory: DeviceInventory, budget: Budget): Request[] {
   return claims.flatMap((claim) =>
-    (claim.spec.devices?.requests ?? []).map((request) => alternativesOf(claim, request, inventory, budget)),
+    (claim.spec?.devices?.requests ?? []).map((request) => alternativesOf(claim, request, inventory, budget)),
   );
 }
 
@@ -72,7 +72,7 @@ function alternativesOf(claim: Claim, request: DeviceRequest, inventory: DeviceI
     const deviceClass = inventory.deviceClass(spec.deviceClassName);
     if (deviceClass === undefined)
       throw new SearchEnd("invalidClaim", `request ${name}: device class ${spec.deviceClassName} does not exist`);
-    const parts = [deviceClass.spec.selectors, spec.selectors, claim.spec.devices?.constraints];
+    const parts = [deviceClass.spec?.selectors, spec.selectors, claim.spec?.devices?.constraints];
     budget.spend(resolutionSteps * parts.reduce((sum, part) => sum + (part?.length ?? 0), 1));
     const compile = (owner: string, selectors: readonly DeviceSelector[] = []) =>
       selectors.map(({ cel }, i) => ({
@@ -87,10 +87,10 @@ function alternativesOf(claim: Claim, request: DeviceRequest, inventory: DeviceI
       spec,
       deviceClass,
       selectors: [
-        ...compile(`class ${spec.deviceClassName}`, deviceClass.spec.selectors),
+        ...compile(`class ${spec.deviceClassName}`, deviceClass.spec?.selectors),
         ...compile(claimText(claim), spec.selectors),
       ],
-      constraints: (claim.spec.devices?.constraints ?? []).filter(({ requests }) => refersTo(requests, names)),
+      constraints: (claim.spec?.devices?.constraints ?? []).filter(({ requests }) => refersTo(requests, names)),
     };
   };
   if (request.exactly !== undefined) return [resolve(request.name, request.exactly)];

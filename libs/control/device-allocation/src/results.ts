@@ -55,9 +55,9 @@ function randomUuid(rng: Rng): string {
 function configurations(claim: Claim, choices: readonly Choice[]): DeviceAllocationConfiguration[] {
   const chosen = [...new Set(choices.map(({ alternative }) => alternative))];
   const ofClasses = [...Map.groupBy(chosen, ({ deviceClass }) => deviceClass)].flatMap(([{ spec }, users]) =>
-    (spec.config ?? []).map((config) => ({ ...config, source: "FromClass", requests: users.map(({ name }) => name) })),
+    (spec?.config ?? []).map((config) => ({ ...config, source: "FromClass", requests: users.map(({ name }) => name) })),
   );
-  const ofClaim = (claim.spec.devices?.config ?? [])
+  const ofClaim = (claim.spec?.devices?.config ?? [])
     .filter(
       ({ requests = [] }) => requests.length === 0 || chosen.some((alternative) => refersTo(requests, alternative)),
     )

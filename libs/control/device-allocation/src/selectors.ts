@@ -1,5 +1,6 @@
 // CEL selectors, compiled once, with their result for each device that they have seen.
 import type { Device } from "@triarch/apimachinery";
+import { BoundedMap } from "@triarch/base";
 import {
   type CelProgram,
   compileCel,
@@ -8,6 +9,7 @@ import {
   deviceVariables,
   evaluateCel,
   isError,
+  type CelValue,
 } from "@triarch/cel";
 import { type Budget, stepsExhausted } from "./budget.ts";
 import type { PoolDevice } from "./pool.ts";
@@ -46,26 +48,24 @@ export class Selector {
     budget.stepsLeft -= cost;
     if (cost > costMax && costMax < deviceCostMax) throw stepsExhausted;
     const problem = isError(value) ? value.message : "the result is not a bool";
-    const verdict = typeof value === "boolean" ? value : `CEL runtime error: ${problem}${hintFor(problem)}`;
+    const verdict = typeof value === "boolean" ? value : `CEL runtime error: ${problem}${hintFor(value)}`;
     this.#verdicts.set(device.spec, verdict);
     return verdict;
   }
 }
 
 export class Selectors {
-  readonly #known = new Map<string, Selector>();
+  readonly #known = new BoundedMap<string, Selector>(selectorsMax);
 
   get(expression: string): Selector {
     const selector = this.#known.get(expression) ?? new Selector(expression);
-    this.#known.delete(expression);
-    this.#known.set(expression, selector);
-    if (this.#known.size > selectorsMax) this.#known.delete(this.#known.keys().next().value ?? "");
+    this.#known.setNewest(expression, selector);
     return selector;
   }
 }
 
-function hintFor(problem: string): string {
-  return problem.startsWith("no such key")
+function hintFor(value: CelValue): string {
+  return isError(value) && value.code === "noSuchKey"
     ? "; guard an optional attribute with has(), or read it with .? and orValue()"
     : "";
 }

@@ -12,7 +12,7 @@
 // 5. A response counts only if it arrives before its witness could have testified.
 import type { Commitment } from "./guard-record.ts";
 import type { Permit } from "./permit.ts";
-import { mayBeDeferred, type Roster, type Witness } from "./roster.ts";
+import { mayBeDeferred, type Witness } from "./roster.ts";
 
 /** A commitment, and the runs that can testify on it. */
 export interface Offer {
@@ -138,16 +138,6 @@ export class Bond {
 
   runsEnded(witnesses: readonly Witness[]): void {
     this.#dismiss(witnesses, this.offers);
-  }
-
-  /** For a commitment without an id, a run that a later generation lacks has ended. */
-  rosterSeen(roster: Roster): void {
-    const offers = this.offers.filter(({ commitment }) => commitment.id === undefined);
-    const running = new Set(roster.witnesses.map(runKey));
-    const earlier = offers.filter(
-      ({ commitment }) => commitment.rosterId === roster.id && commitment.generation < roster.generation,
-    );
-    this.runsEnded(earlier.flatMap(({ witnesses }) => witnesses).filter((witness) => !running.has(runKey(witness))));
   }
 
   #dismiss(witnesses: readonly Witness[], offers: readonly Offer[]): void {

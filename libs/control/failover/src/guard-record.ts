@@ -3,7 +3,7 @@ import { guardLeaseName, guardNamespace, type Lease } from "@triarch/apimachiner
 
 /** "Unless I renew within `leaseMs`, or too few of these witnesses remain, my pods have stopped `stopMs` later." */
 export interface Commitment {
-  /** What a witness releases. A guard of 0.4.0 sets none of the optional fields. */
+  /** What a witness releases. A commitment without it proves nothing. */
   readonly id?: string;
   /** No other node learns it until the pods have stopped. */
   readonly token?: string;
@@ -42,9 +42,9 @@ export interface GuardRecord {
   readonly commitment?: Commitment | undefined;
   /** Why there is no commitment. */
   readonly obstacle?: string | undefined;
-  /** The commitments that it has released in this run. Absent from a guard of 0.4.0. */
+  /** The commitments that it has released in this run. Without the list it cannot testify. */
   readonly released?: readonly Release[] | undefined;
-  /** For this long, `released` has also had every commitment that it has deferred. Absent before 0.6.0, which defers none. */
+  /** For this long, `released` has also had every commitment that it has deferred. Absent counts as 0. */
   readonly ledgerAgeMs?: number | undefined;
   /** The tokens of other nodes that have stopped their pods. */
   readonly tokens?: readonly string[] | undefined;

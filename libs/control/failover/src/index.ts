@@ -1,7 +1,6 @@
 export { Bond, type Offer } from "./bond.ts";
 export {
-  blocksSuccessors,
-  cannotMove,
+  isFailoverBlocked,
   failoverCondition,
   isDeclaredOff,
   isFenced,
@@ -35,11 +34,10 @@ export {
   mayBecomeFenced,
   mayRunTwice,
   mobilityOf,
-  namesResourceClaim,
   type Mobility,
 } from "./pod-mobility.ts";
 export { challengeCondition, conditionOf, hasStarted, isCleared } from "./gate-conditions.ts";
-export { judgeTestimony, type Testimony } from "./proof.ts";
+export { judgeTestimony } from "./proof.ts";
 export {
   guardLabel,
   guardRecordOf,
@@ -49,7 +47,7 @@ export {
   type Verdict,
 } from "./guard-record.ts";
 export { planRoster, rosterOf, withRoster, type Roster, type Witness } from "./roster.ts";
-export { expiryMsOf, planVerdict, type Evidence, type VerdictPlan } from "./verdict.ts";
+export { expiryMsOf, planVerdict, type VerdictPlan } from "./verdict.ts";
 export { durablePartOf, formatGuardMemory, parseGuardMemory, type GuardMemory } from "./guard/guard-memory.ts";
 export { GuardProtocol, type Duty, type MachineFacts } from "./guard/guard-protocol.ts";
 export { deferralOf, type Call, type GuardRequest, type GuardResponse } from "./guard/messages.ts";
@@ -64,7 +62,6 @@ export {
   holderRecordOf,
   isEmpty,
   isOfNode,
-  machineOf,
   podKeyOf,
   type HeldPod,
   type HolderRecord,

@@ -16,13 +16,12 @@ export type Outcome = (
 };
 
 const type = "triarch.dev/MachineLost";
+/** Beside it while the machine is lost. True: pods wait for a statement that the machine is off. */
+const blockedType = "triarch.dev/FailoverBlocked";
 const flappingTaint: Taint = { key: "triarch.dev/flapping", effect: "PreferNoSchedule" };
 /** A node that is lost again within this time after its return is avoided, until it has stayed for as long. */
 const flappingMs = 10 * 60_000;
 const namesShown = 5;
-/** The parts of a message for which the out-of-service taint helps. */
-export const cannotMove = "cannot move, because";
-export const blocksSuccessors = "may still run there, so no successor starts";
 
 export const outOfServiceKey = "node.kubernetes.io/out-of-service";
 
@@ -35,6 +34,16 @@ export function failoverCondition({ status }: Node): Condition | undefined {
   return status?.conditions?.find((condition) => condition.type === type);
 }
 
+/** Whether the out-of-service taint would let pods move or start. A controller of 0.6.0 reports only the stage. */
+export function isFailoverBlocked(node: Node): boolean {
+  const blocked = blockedCondition(node);
+  return blocked === undefined ? failoverCondition(node)?.reason === "NoProof" : blocked.status === "True";
+}
+
+function blockedCondition({ status }: Node): Condition | undefined {
+  return status?.conditions?.find((condition) => condition.type === blockedType);
+}
+
 /** Its volumes may be detached although it has not unmounted them. */
 export function isFenced(node: Node): boolean {
   const { status, reason } = failoverCondition(node) ?? {};
@@ -43,6 +52,22 @@ export function isFenced(node: Node): boolean {
 
 /** @param outcome undefined while the node is not lost. @returns a strategic merge patch of the conditions, if they change */
 export function planCondition(node: Node, outcome: Outcome | undefined, nowMs: number): readonly object[] | undefined {
+  const patch = [...(planStage(node, outcome, nowMs) ?? []), ...planBlocked(node, outcome, nowMs)];
+  return patch.length === 0 ? undefined : patch;
+}
+
+function planBlocked(node: Node, outcome: Outcome | undefined, nowMs: number): readonly object[] {
+  const present = blockedCondition(node);
+  if (outcome === undefined) return present === undefined ? [] : [{ type: blockedType, $patch: "delete" }];
+  const { reason, unproven, blocking = [] } = outcome;
+  const isBlocked = blocking.length > 0 || (reason === "NoProof" && unproven.length > 0);
+  const wanted = isBlocked ? { status: "True", reason: "PodsMayRun" } : { status: "False", reason: "NotBlocked" };
+  return present?.status === wanted.status
+    ? []
+    : [{ type: blockedType, ...wanted, lastTransitionTime: timeText(nowMs) }];
+}
+
+function planStage(node: Node, outcome: Outcome | undefined, nowMs: number): readonly object[] | undefined {
   const present = failoverCondition(node);
   if (outcome === undefined && present?.status !== "True")
     return present === undefined || hasJustReturned(node, nowMs) ? undefined : [{ type, $patch: "delete" }];
@@ -77,10 +102,10 @@ function messageOf(outcome: Outcome): string {
   if (unproven.length > 0 && outcome.reason === "Fenced")
     parts.push(`it has stopped ${listedNames(unproven)}, whose tolerations delay the move`);
   if (unproven.length > 0 && outcome.reason === "NoProof")
-    parts.push(`${listedNames(unproven)} ${cannotMove} ${outcome.why}`);
+    parts.push(`${listedNames(unproven)} cannot move, because ${outcome.why}`);
   if (local.length > 0) parts.push(`${listedNames(local)} must wait for this machine, which has the data`);
   if (tied.length > 0) parts.push(`${listedNames(tied)} can run only on this machine`);
-  if (blocking.length > 0) parts.push(`${listedNames(blocking)} ${blocksSuccessors}`);
+  if (blocking.length > 0) parts.push(`${listedNames(blocking)} may still run there, so no successor starts`);
   return parts.join("; ");
 }
 

@@ -8,7 +8,7 @@ export interface Permit {
   readonly untilMs?: number | undefined;
   /** Changes when pods may have been moved away. The kubelet then claims each before it starts it again. */
   readonly epoch?: string | undefined;
-  /** While it is committed: the ids of the commitments. A guard of 0.4.0 sets none of the fields from here on. */
+  /** While it is committed: the ids of the commitments. The file that 0.4.0 left has none of the fields from here on. */
   readonly ids?: readonly string[] | undefined;
   /** While it has lapsed: the pods are suspended, and are killed at this uptime. */
   readonly suspendedUntilMs?: number | undefined;

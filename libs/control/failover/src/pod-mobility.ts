@@ -49,7 +49,7 @@ export function mayRunTwice(pod: Pod, volumeOf: (claim: string) => PersistentVol
 }
 
 /** Its successor needs the same claim, which gets new devices only once this pod is gone. A template gives each its own. */
-export function namesResourceClaim({ spec }: Pod): boolean {
+function namesResourceClaim({ spec }: Pod): boolean {
   return spec?.resourceClaims?.some(({ resourceClaimName }) => resourceClaimName !== undefined) === true;
 }
 

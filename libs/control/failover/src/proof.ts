@@ -1,6 +1,6 @@
 // The controller's half of ADR 23: whether a node whose lease has run out can have been released from its commitment.
 import type { Commitment, GuardRecord } from "./guard-record.ts";
-import { mayBeDeferred, witnessesOf, type Roster, type Witness } from "./roster.ts";
+import { witnessesOf, type Roster, type Witness } from "./roster.ts";
 
 export interface Testimony {
   readonly node: string;
@@ -34,8 +34,8 @@ export function recordAfterExpiry({ atExpiry, current }: Testimony, witness: str
 }
 
 /** A deferral is not on disk, so one from before the witness's boot must have run out. */
-function mayHaveLostDeferral({ ledgerAgeMs = Infinity }: GuardRecord, commitment: Commitment): boolean {
-  return mayBeDeferred(commitment) && ledgerAgeMs < commitment.leaseMs + commitment.stopMs;
+function mayHaveLostDeferral({ ledgerAgeMs = 0 }: GuardRecord, commitment: Commitment): boolean {
+  return ledgerAgeMs < commitment.leaseMs + commitment.stopMs;
 }
 
 function canTestify(
@@ -43,10 +43,7 @@ function canTestify(
   witness: Pick<Witness, "node" | "run">,
 ): boolean {
   const [before, now] = [atExpiry.get(witness.node), current(witness.node)];
-  if (witness.node === node || before === undefined || now === undefined) return false;
-  // A guard of 0.4.0 takes any interruption of a witness for a release.
-  if (commitment.id === undefined)
-    return before.run === witness.run && now.run === witness.run && now.verdict === undefined;
-  const hasReleased = now.released?.some(([name, id]) => name === node && id === commitment.id) === true;
+  if (witness.node === node || before === undefined || now?.released === undefined) return false;
+  const hasReleased = now.released.some(([name, id]) => name === node && id === commitment.id);
   return !hasReleased && (now.run ?? witness.run) === witness.run;
 }

@@ -9,7 +9,7 @@ export interface Witness {
   readonly run: string;
   /** The generation that added this run. It is in every later one, until its guard stops or gets a verdict. */
   readonly since: number;
-  /** The controller clears pods. A controller of 0.4.0 removes an unknown field at once only if it is here. */
+  /** The controller clears pods. */
   readonly isGated?: true;
 }
 
@@ -35,8 +35,8 @@ const formatVersion = 1;
 /** A guard may be about to commit to a generation that is this far behind. */
 const generationsInFlight = 8;
 const formerWitnessesMax = 1_000;
-/** A commitment of 0.4.0 has none, and one of 0.5.0 the first. */
-const rosterSuffix = { withReleases: "/2", withDeferrals: "/3" } as const;
+/** The version of the rules for a proof. A commitment that was made under other rules proves nothing. */
+const rosterSuffix = "/3";
 
 export function rosterOf(object: ConfigMap | undefined): Roster | undefined {
   try {
@@ -55,7 +55,7 @@ export function withRoster(object: ConfigMap, content: Content): ConfigMap {
 }
 
 /**
- * A run leaves only when its Lease says so, because guards of 0.4.0 take its absence for a release.
+ * A run leaves only when its Lease says so.
  * @param addresses of every Node; undefined for one that has none
  * @returns undefined if nothing has changed
  */
@@ -83,13 +83,14 @@ export function planRoster(
   return former.length === 0 ? next : { ...next, former };
 }
 
-/** How a commitment names its roster. An earlier controller, which would overlook deferrals, then proves nothing. */
+/** How a commitment names its roster. */
 export function committedRosterId({ id }: Roster): string {
-  return id + rosterSuffix.withDeferrals;
+  return id + rosterSuffix;
 }
 
+/** False for one that a guard has inherited from the files of 0.5.0. */
 export function mayBeDeferred({ rosterId }: Commitment): boolean {
-  return rosterId.endsWith(rosterSuffix.withDeferrals);
+  return rosterId.endsWith(rosterSuffix);
 }
 
 /** The runs that a commitment counts on, and its own guard's. @returns undefined if it is of another roster */
@@ -97,9 +98,8 @@ export function witnessesOf(
   roster: Roster,
   { id, rosterId, generation, excluded = [] }: Commitment,
 ): readonly Pick<Witness, "node" | "run">[] | undefined {
-  const suffixes = id === undefined ? [""] : Object.values(rosterSuffix);
-  if (!suffixes.some((suffix) => rosterId === roster.id + suffix)) return undefined;
-  const former = id === undefined ? [] : (roster.former ?? []).filter(({ until }) => generation < until);
+  if (id === undefined || rosterId !== committedRosterId(roster)) return undefined;
+  const former = (roster.former ?? []).filter(({ until }) => generation < until);
   return [...roster.witnesses, ...former].filter(({ node, since }) => since <= generation && !excluded.includes(node));
 }
 

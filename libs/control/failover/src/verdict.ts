@@ -62,7 +62,7 @@ function doubtAboutMachine(testimony: Testimony & Evidence, callers: readonly st
   const fellSilentWithGuard = silentMs.guard - silentMs.machine <= guardTiming.suspicionMs;
   const stillResponds = silentMs.machine < 2 * guardTiming.suspicionMs;
   const outlived: VerdictPlan = { kind: "noProof", reason: reasons.outlived };
-  if (commitment.id === undefined || !testimony.hasOwnKernel) return fellSilentWithGuard ? undefined : outlived;
+  if (!testimony.hasOwnKernel) return fellSilentWithGuard ? undefined : outlived;
   const ports = callers.map((caller) => recordAfterExpiry(testimony, caller)?.ports?.[node]);
   if (ports.includes("refused")) return outlived;
   // The knocks lag behind a machine that has only just gone.

@@ -8,6 +8,8 @@ import {
   mobilityOf,
   parsePermit,
   permission,
+  failoverCondition,
+  isFailoverBlocked,
   planCondition,
   planFlappingTaint,
   withGuardRecord,
@@ -131,4 +133,18 @@ t.test("a node that is lost twice is avoided until it has stayed for ten minutes
     [step(0, true), step(1, false), step(5, true), step(6, false), step(15, false), step(17, false), step(18, true)],
     ["0 Fenced", "0 Returned", "1 Fenced", "1 Returned", "1 Returned", "0 undefined", "0 Fenced"],
   );
+});
+
+t.test("a failover is blocked only while the out-of-service taint would help", async (t) => {
+  const nodeAfter = (outcome: object): Node => {
+    const full = { reason: "NoProof", why: "", unproven: [], local: [], ...outcome } as const;
+    return { status: { conditions: planCondition({}, full, 0) } } as Node;
+  };
+  t.notOk(isFailoverBlocked(nodeAfter({ local: ["a/b"], tied: ["a/c"] })));
+  t.notOk(isFailoverBlocked(nodeAfter({ reason: "Fenced", unproven: ["a/b"] })));
+  t.ok(isFailoverBlocked(nodeAfter({ reason: "Off", blocking: ["a/b"] })));
+  const blocked = nodeAfter({ unproven: ["a/b"] });
+  t.ok(isFailoverBlocked(blocked));
+  t.ok(isFailoverBlocked({ status: { conditions: [failoverCondition(blocked)!] } }), "as 0.6.0 reports it");
+  t.match(planCondition(blocked, undefined, 1), [{ reason: "Returned" }, { $patch: "delete" }]);
 });

@@ -94,7 +94,7 @@ t.test("planted faults are found", async (t) => {
 t.test("a witness that has forgotten a deferral in a reboot does not testify against it", async (t) => {
   class HidesItsBoot extends GuardProtocol {
     override compose(facts: Parameters<GuardProtocol["compose"]>[0]) {
-      return { ...super.compose(facts), ledgerAgeMs: undefined };
+      return { ...super.compose(facts), ledgerAgeMs: Number.MAX_SAFE_INTEGER };
     }
   }
   const sequence = [

@@ -1,4 +1,4 @@
-// What the exploration's model lacks: disks and stores of the past, guards of 0.4.0, and large clusters.
+// What the exploration's model lacks: disks and stores of the past, incomplete messages, and large clusters.
 import t from "tap";
 import {
   deferralOf,
@@ -13,6 +13,7 @@ import {
 } from "../src/index.ts";
 
 const facts = { port: 1, stopMs: 5_000, kept: [], local: [], obstacle: undefined };
+const ledger = { released: [], ledgerAgeMs: 60_000 };
 let ids = 0;
 
 function start(previous?: GuardProtocol, change: object = {}) {
@@ -77,16 +78,29 @@ t.test("a release is kept until its node has moved on, and the list has a bound"
   t.same([guard.memory.released, guard.memory.run === run], [[], false]);
 });
 
-t.test("a guard of 0.4.0 releases, and is released, by the end of a run", async (t) => {
-  const { guard, roster, record } = committed();
-  const { run } = guard.memory;
-  t.not(record.commitment?.rosterId, roster.id, "its controller proves nothing");
-  t.equal(guard.permit.isGated, false, "and clears no pod");
-  t.not(guard.serve("n1", { kind: "release", run, ids: [] }).response.run, run);
+t.test("a response without a run releases nothing", async (t) => {
+  const { guard } = committed();
   guard.tick(8_000);
-  const call = guard.takeCalls({ hasSurvivors: false }).find(({ request }) => request.kind === "release")!;
-  guard.responded(call, { node: call.witness.node });
-  t.equal(guard.permit.standing, "free");
+  for (const call of guard.takeCalls({ hasSurvivors: false })) guard.responded(call, { node: call.witness.node });
+  t.equal(guard.permit.standing, "committed");
+});
+
+t.test("a commitment or a witness that lacks a field proves nothing", async (t) => {
+  const { roster, record } = committed();
+  const proofWith = (own: object, others: object) => {
+    const recordOf = (node: string, renewal: number): GuardRecord => {
+      const { run } = roster.witnesses.find((witness) => witness.node === node)!;
+      return { node, run, renewal, port: 1, ...ledger, ...others };
+    };
+    const atExpiry = new Map(["n1", "n2"].map((node) => [node, recordOf(node, 1)]));
+    const commitment = { ...record.commitment!, ...own };
+    return judgeTestimony({ node: "n0", commitment, roster, atExpiry, current: (node) => recordOf(node, 3) });
+  };
+  t.equal(proofWith({}, {}), "proven");
+  for (const own of [{ id: undefined }, { rosterId: "u" }, { rosterId: "u/2" }])
+    t.equal(proofWith(own, {}), "impossible");
+  t.equal(proofWith({}, { released: undefined }), "impossible");
+  t.equal(proofWith({}, { ledgerAgeMs: undefined }), "pending");
 });
 
 t.test("a response after the end of the lease does not revive a commitment whose token is out", async (t) => {
@@ -120,7 +134,9 @@ t.test("only a caller's silence, or the node's own token, is evidence", async (t
   const { roster, record } = committed();
   const verdict = (reports: Record<string, Partial<GuardRecord>>, id = roster.id) => {
     const records = (renewal: number) =>
-      new Map(roster.witnesses.map((witness) => [witness.node, { ...witness, renewal, ...reports[witness.node] }]));
+      new Map(
+        roster.witnesses.map((witness) => [witness.node, { ...witness, renewal, ...ledger, ...reports[witness.node] }]),
+      );
     return planVerdict(record, {
       roster: { ...roster, id },
       atExpiry: records(1),
@@ -199,11 +215,11 @@ t.test("a witness that may have lost a deferral testifies only after it has run 
   const { guard, roster, record } = committed();
   const result = (ledgerAgeMs: number | undefined) => {
     const records = (renewal: number) =>
-      new Map(roster.witnesses.map((witness) => [witness.node, { ...witness, renewal, ledgerAgeMs }]));
+      new Map(roster.witnesses.map((witness) => [witness.node, { ...witness, renewal, released: [], ledgerAgeMs }]));
     const [atExpiry, current] = [records(1), (node: string) => records(3).get(node)];
     return judgeTestimony({ node: "n0", commitment: record.commitment!, roster, atExpiry, current });
   };
-  t.same([result(24_999), result(25_000), result(undefined)], ["pending", "proven", "proven"]);
+  t.same([result(24_999), result(25_000), result(undefined)], ["pending", "proven", "pending"]);
   const ageOf = (permit: object) =>
     new GuardProtocol({ ...startOf(guard, permit), nowMs: 7_000 }).compose(facts).ledgerAgeMs;
   t.same([ageOf({}), ageOf({ bootId: "other" })], [7_000, 0], "a restart loses none, and a reboot may");

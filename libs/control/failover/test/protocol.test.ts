@@ -1,7 +1,7 @@
-// Commitments as 0.4.0 makes them, against the controller's proof, with lost and late messages, and links that come and go.
+// Commitments that are released by the end of a run, against the controller's proof, with lost and late messages, and links that come and go.
 import t from "tap";
 import { seededRng } from "@triarch/base";
-import { EventQueue } from "@triarch/time";
+import { EventQueue } from "@triarch/test-support";
 import {
   Bond,
   guardTiming,
@@ -46,7 +46,8 @@ function simulate(seed: number, { accidents, skipsWitnesses }: Options) {
     const witnesses = guard.roster?.witnesses.filter(({ node }) => node !== guard.name) ?? [];
     const witnessesNeeded = Math.ceil((guard.roster?.nodeCount ?? 1) / 2);
     const commitment = {
-      rosterId: "r",
+      id: guard.name,
+      rosterId: "r/3",
       generation: guard.roster?.generation ?? 0,
       witnessesNeeded,
       leaseMs,
@@ -63,6 +64,8 @@ function simulate(seed: number, { accidents, skipsWitnesses }: Options) {
       renewal: (before?.renewal ?? 0) + 1,
       port: 1,
       commitment: offer?.commitment,
+      released: [],
+      ledgerAgeMs: 60_000,
     };
     delayed(() => {
       if (stored.get(guard.name) !== before) return;
@@ -79,7 +82,7 @@ function simulate(seed: number, { accidents, skipsWitnesses }: Options) {
     const wasLapsed = bond.standing === "lapsed";
     bond.tick(nowMs);
     if (bond.standing === "lapsed" && !wasLapsed) result.lapses++;
-    if (guard.hasApi && roster !== undefined && rng.next() < 0.5) bond.rosterSeen((guard.roster = roster));
+    if (guard.hasApi && roster !== undefined && rng.next() < 0.5) guard.roster = roster;
     if (guard.hasApi && nowMs >= guard.dueAtMs) {
       guard.dueAtMs = nowMs + guardTiming.renewMs;
       renew(guard);

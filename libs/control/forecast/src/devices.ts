@@ -16,7 +16,7 @@ export class TrialDevices {
     for (const rule of taintRules) this.inventory.catalog.setRule(nameOf(rule), rule);
     for (const deviceClass of classes) this.inventory.setClass(nameOf(deviceClass), deviceClass);
     for (const claim of claims) this.inventory.setClaim(keyOf(claim), claim);
-    this.#templates = new Map(templates.map((template) => [keyOf(template), template.spec.spec]));
+    this.#templates = new Map(templates.map((template) => [keyOf(template), template.spec?.spec ?? {}]));
   }
 
   /** A pod that stays terminating keeps its devices, so this is only for one that is gone. */

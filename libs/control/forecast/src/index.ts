@@ -1,4 +1,4 @@
-export type { ClusterState, Owner, Server } from "./cluster-state.ts";
+export type { ClusterState, Owner } from "./cluster-state.ts";
 export { configMapsOf } from "./dependencies.ts";
 export { forecast } from "./forecast.ts";
 export { HindsightCheck } from "./hindsight.ts";

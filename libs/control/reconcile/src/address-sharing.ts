@@ -1,12 +1,21 @@
 // Which LoadBalancer Services may have the same address.
-import { assignmentOf, grantedPorts, loadBalancerCondition, portKey, type Service } from "@triarch/apimachinery";
+import {
+  assignmentOf,
+  grantedPorts,
+  loadBalancerCondition,
+  portKey,
+  type Condition,
+  type Service,
+} from "@triarch/apimachinery";
 import { stableJson } from "./objects.ts";
 
 const ownSharingKey = "triarch.dev/allow-shared-ip";
 const metalLbPrefixes = ["metallb.io", "metallb.universe.tf"];
-/** The messages of releases that did not share addresses. */
-const earlierProblem = /^(spec\.loadBalancerIP is in use or outside|no free .* address: extend) /;
 
+/** The reasons of our condition while a Service has no address. */
+export const pendingReasons = { unavailable: "AddressUnavailable", heldBack: "PendingSinceUpgrade" } as const;
+
+/** 0.6.0 recognizes a held-back Service by these words. */
 export const heldBackRemedy = `It has been pending since before an upgrade, so it shares an address only once you create it again or annotate it with ${ownSharingKey}`;
 
 export function metalLbAnnotation({ metadata }: Service, name: string): string | undefined {
@@ -19,11 +28,16 @@ export function sharingKeyOf(service: Service): string | undefined {
 
 /** An upgrade must not expose a Service that has been waiting, perhaps forgotten, for an address of its own. */
 export function isHeldBack({ metadata, status }: Service): boolean {
-  const { message = "" } = status?.conditions?.find(({ type }) => type === loadBalancerCondition) ?? {};
-  return (
-    metadata?.annotations?.[ownSharingKey] === undefined &&
-    (earlierProblem.test(message) || message.endsWith(heldBackRemedy))
-  );
+  const condition = status?.conditions?.find(({ type }) => type === loadBalancerCondition);
+  if (condition === undefined || metadata?.annotations?.[ownSharingKey] !== undefined) return false;
+  return migratedReason(condition) === pendingReasons.heldBack;
+}
+
+/** Releases up to 0.6.0 stored one reason for both cases. The first two messages are of those that shared no address. */
+function migratedReason({ reason, message }: Condition): string {
+  if (reason !== "AllocationFailed") return reason;
+  const isUnshared = /^(spec\.loadBalancerIP is in use or outside|no free .* address: extend) /.test(message);
+  return isUnshared || message.endsWith(heldBackRemedy) ? pendingReasons.heldBack : pendingReasons.unavailable;
 }
 
 /**

@@ -1,6 +1,7 @@
 // Computes the replica count that one metric recommends: ceil(replicas * usage / target), outside a tolerance, and
 // damped by pods whose usage is unknown. All values are in thousandths of the metric's unit.
 import {
+  isReady,
   parseQuantity,
   quantityMilliValue,
   quantityText,
@@ -8,7 +9,7 @@ import {
   type MetricValueStatus,
   type Pod,
 } from "@triarch/apimachinery";
-import { isBeingDeleted, isReady, timeMs } from "./objects.ts";
+import { isBeingDeleted, timeMs } from "./objects.ts";
 import { nameOf } from "./workload.ts";
 
 /** A starting pod uses more CPU than it will later, so its samples count only once it has been ready for a whole window. */

@@ -74,10 +74,11 @@ function daemonTolerations(set: DaemonSet): readonly Toleration[] {
 }
 
 function matchesTerm({ matchExpressions = [], matchFields = [] }: NodeSelectorTerm, node: Node): boolean {
-  const labels = new Map(Object.entries(node.metadata?.labels ?? {}));
+  const labels = node.metadata?.labels ?? {};
+  const valueOf = (key: string): string | undefined => (Object.hasOwn(labels, key) ? labels[key] : undefined);
   return (
     matchExpressions.length + matchFields.length > 0 &&
-    matchExpressions.every((requirement) => satisfies(labels.get(requirement.key), requirement)) &&
+    matchExpressions.every((requirement) => satisfies(valueOf(requirement.key), requirement)) &&
     matchFields.every((requirement) => satisfies(nameOf(node), requirement))
   );
 }

@@ -1,8 +1,8 @@
 // DaemonSet: one pod on each eligible node. Placement is repaired first; a rolling update advances on the other nodes.
-import type { DaemonSet, DaemonSetStatus, Node, Pod } from "@triarch/apimachinery";
+import { isReady, type DaemonSet, type DaemonSetStatus, type Node, type Pod } from "@triarch/apimachinery";
 import { daemonPlacement, targetNodeOf, type Placement } from "./daemon-pods.ts";
 import { revisionLabel } from "./history.ts";
-import { isActive, isAvailable, isBeingDeleted, isReady, shareOf } from "./objects.ts";
+import { isActive, isAvailable, isBeingDeleted, shareOf } from "./objects.ts";
 import { hasEnded } from "./pod-garbage.ts";
 import { byCreation, compact, nameOf, untilAvailableMs } from "./workload.ts";
 

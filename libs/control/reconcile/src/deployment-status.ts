@@ -142,7 +142,7 @@ function merged(
   progressMoved: boolean,
 ): readonly DeploymentCondition[] {
   const managed = new Map(wanted.map((condition) => [condition.type, condition]));
-  const kept = present.filter((condition) => !managed.has(condition.type) && condition.type !== "ReplicaFailure");
+  const kept = present.filter((condition) => !managed.has(condition.type ?? "") && condition.type !== "ReplicaFailure");
   const written = wanted.map((desired): DeploymentCondition => {
     const before = present.find((known) => known.type === desired.type);
     const same = before?.status === desired.status && before.reason === desired.reason;
@@ -156,7 +156,7 @@ function merged(
     const lastTransitionTime = before?.status === desired.status ? (before.lastTransitionTime ?? now.text) : now.text;
     return { ...desired, lastUpdateTime: now.text, lastTransitionTime };
   });
-  return [...kept, ...written].sort((left, right) => (left.type < right.type ? -1 : 1));
+  return [...kept, ...written].sort((left, right) => ((left.type ?? "") < (right.type ?? "") ? -1 : 1));
 }
 
 function nonZero<K extends string>(counts: Readonly<Record<K, number>>): Partial<Readonly<Record<K, number>>> {

@@ -1,7 +1,13 @@
 // PodDisruptionBudgets: how many of the pods that a budget selects may be evicted now.
-import { type Condition, labelSelectorMatcher, type Pod, type PodDisruptionBudget } from "@triarch/apimachinery";
+import {
+  isReady,
+  type Condition,
+  labelSelectorMatcher,
+  type Pod,
+  type PodDisruptionBudget,
+} from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
-import { controllerOf, isBeingDeleted, isReady, shareOf, timeMs } from "./objects.ts";
+import { controllerOf, isBeingDeleted, shareOf, timeMs } from "./objects.ts";
 
 /** An evicted pod counts as gone for this long. If it still exists then, the eviction is assumed to have failed. */
 const evictionTimeoutMs = 2 * 60 * 1_000;
@@ -28,9 +34,6 @@ export function podsOfBudget(budget: PodDisruptionBudget, pods: readonly Pod[]):
 export function needsControllerReplicas({ spec }: PodDisruptionBudget): boolean {
   return spec?.maxUnavailable !== undefined || typeof spec?.minAvailable === "string";
 }
-
-/** @deprecated Use `needsControllerReplicas`. */
-export const asksControllers = needsControllerReplicas;
 
 /**
  * @param pods the pods that the budget selects

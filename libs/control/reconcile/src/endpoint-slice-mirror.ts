@@ -33,10 +33,9 @@ export function planMirroredSlices(
   const create: EndpointSlice[] = [];
   const update: EndpointSlice[] = [];
   const free = new Set(slices.filter((slice) => !isBeingDeleted(slice)));
+  const [withPorts, withType] = [firstFree(free, groupKey), firstFree(free, ({ addressType }) => addressType)];
   for (const want of wanted) {
-    const ports = stableJson(want.ports ?? []);
-    const fits = [...free].filter((slice) => slice.addressType === want.addressType);
-    const chosen = fits.find((slice) => stableJson(slice.ports ?? []) === ports) ?? fits[0];
+    const chosen = withPorts(want) ?? withType(want);
     if (chosen === undefined) {
       create.push(want);
       continue;
@@ -47,6 +46,24 @@ export function planMirroredSlices(
     if (textOf(next) !== textOf(chosen)) update.push(next);
   }
   return { create, update, remove: [...free] };
+}
+
+/** Returns a lookup of the first slice that has the key of a wanted one, and is still in `free`. */
+function firstFree(
+  free: ReadonlySet<EndpointSlice>,
+  keyOf: (slice: EndpointSlice) => string,
+): (wanted: EndpointSlice) => EndpointSlice | undefined {
+  const stacks = Map.groupBy([...free].reverse(), keyOf);
+  return (wanted) => {
+    const stack = stacks.get(keyOf(wanted)) ?? [];
+    let first = stack.pop();
+    while (first !== undefined && !free.has(first)) first = stack.pop();
+    return first;
+  };
+}
+
+function groupKey({ addressType, ports }: EndpointSlice): string {
+  return stableJson([addressType, ports ?? []]);
 }
 
 /** Slices that mirror the Endpoints of this name. */
@@ -69,6 +86,7 @@ function isMirrored(service: Service, endpoints: Endpoints): boolean {
 
 function mirrorsOf(endpoints: Endpoints): readonly EndpointSlice[] {
   const groups = new Map<string, { readonly slice: EndpointSlice; readonly endpoints: Endpoint[] }>();
+  const empty = emptySlice(endpoints);
   for (const subset of endpoints.subsets ?? []) {
     const ports = (subset.ports ?? []).map(({ name = "", port, protocol = "TCP", appProtocol }) => ({
       name,
@@ -80,12 +98,15 @@ function mirrorsOf(endpoints: Endpoints): readonly EndpointSlice[] {
       ...(subset.addresses ?? []).map((address) => ({ address, ready: true })),
       ...(subset.notReadyAddresses ?? []).map((address) => ({ address, ready: false })),
     ];
-    for (const { address, ready } of all.slice(0, mirroredPerSubsetMax)) {
-      const addressType = address.ip.includes(":") ? "IPv6" : "IPv4";
-      const key = stableJson([addressType, ports]);
-      const group = groups.get(key) ?? { slice: { ...emptySlice(endpoints), addressType, ports }, endpoints: [] };
+    const byType = Map.groupBy(all.slice(0, mirroredPerSubsetMax), ({ address }) =>
+      address.ip.includes(":") ? "IPv6" : "IPv4",
+    );
+    for (const [addressType, members] of byType) {
+      const slice = { ...empty, addressType, ports };
+      const key = groupKey(slice);
+      const group = groups.get(key) ?? { slice, endpoints: [] };
       groups.set(key, group);
-      group.endpoints.push(endpointOf(address, ready));
+      for (const { address, ready } of members) group.endpoints.push(endpointOf(address, ready));
     }
   }
   return [...groups.values()].flatMap(({ slice, endpoints: members }) =>

@@ -1,13 +1,7 @@
 // EndpointSlices of a Service with a selector: which slices to write and to remove, changing as few as possible.
-import {
-  type EndpointSlice,
-  labelMapMatcher,
-  type Node,
-  type Pod,
-  type Service,
-  type ServicePort,
-} from "@triarch/apimachinery";
-import { controllerOf, isBeingDeleted, isReady, isTerminating, stableJson } from "./objects.ts";
+import { isReady, type EndpointSlice, labelMapMatcher, type Node, type Pod, type Service } from "@triarch/apimachinery";
+import { controllerOf, isBeingDeleted, isTerminating, stableJson } from "./objects.ts";
+import { portResolver, type TargetPort } from "./target-ports.ts";
 
 /** Endpoints per slice. */
 const endpointsPerSliceMax = 100;
@@ -78,27 +72,29 @@ function planFamily(
 ): EndpointSlicePlan {
   // Pods whose containers name their ports differently need slices of their own.
   const groups = new Map<string, { readonly ports: readonly SlicePort[]; readonly endpoints: Endpoint[] }>();
+  const portsOf = portResolver(service, (resolved) => {
+    const ports = resolved.map(slicePort);
+    return { ports, key: stableJson(ports) };
+  });
   for (const pod of pods) {
     const ip = podAddress(pod, family);
     if (ip === undefined) continue;
-    const ports = slicePorts(service, pod);
-    const key = stableJson(ports);
+    const { ports, key } = portsOf(pod);
     const group = groups.get(key) ?? { ports, endpoints: [] };
     groups.set(key, group);
     group.endpoints.push(withHints(service, endpointOf(service, pod, ip, nodes)));
   }
   // A Service without endpoints keeps one empty slice, which shows consumers that it has been reconciled.
-  if (groups.size === 0) groups.set("", { ports: [], endpoints: [] });
+  if (groups.size === 0) groups.set(stableJson([]), { ports: [], endpoints: [] });
 
   const labels = sliceLabels(service);
   const create: EndpointSlice[] = [];
   const update: EndpointSlice[] = [];
   const kept = new Set<EndpointSlice>();
-  for (const group of groups.values()) {
-    const portsText = stableJson(group.ports);
-    const present = slices.filter((slice) => !kept.has(slice) && stableJson(slice.ports ?? []) === portsText);
-    const usable =
-      present.length > 0 || groups.size > 1 ? present : slices.filter((slice) => !kept.has(slice)).slice(0, 1);
+  const byPorts = Map.groupBy(slices, (slice) => stableJson(slice.ports ?? []));
+  for (const [key, group] of groups) {
+    const present = byPorts.get(key) ?? [];
+    const usable = present.length > 0 || groups.size > 1 ? present : slices.slice(0, 1);
     for (const { slice, endpoints } of spread(group.endpoints, usable)) {
       if (slice === undefined) {
         create.push(newSlice(service, family, labels, group.ports, endpoints));
@@ -189,35 +185,8 @@ function withHints(service: Service, endpoint: Endpoint): Endpoint {
   return Object.keys(hints).length === 0 ? endpoint : { ...endpoint, hints };
 }
 
-function slicePorts(service: Service, pod: Pod): readonly SlicePort[] {
-  const ports = (service.spec?.ports ?? []).flatMap((port): SlicePort[] => {
-    const target = targetPort(port, pod);
-    if (target === undefined) return [];
-    const { appProtocol } = port;
-    return [
-      {
-        name: port.name ?? "",
-        port: target,
-        protocol: port.protocol ?? "TCP",
-        ...(appProtocol === undefined ? {} : { appProtocol }),
-      },
-    ];
-  });
-  return [...ports].sort((left, right) => ((left.name ?? "") < (right.name ?? "") ? -1 : 1));
-}
-
-/** A named port resolves to the container port with that name and protocol. */
-export function targetPort(port: ServicePort, pod: Pod): number | undefined {
-  if (typeof port.targetPort !== "string")
-    return port.targetPort === undefined || port.targetPort === 0 ? port.port : port.targetPort;
-  const restartable = (pod.spec?.initContainers ?? []).filter((container) => container.restartPolicy === "Always");
-  for (const container of [...(pod.spec?.containers ?? []), ...restartable]) {
-    for (const declared of container.ports ?? []) {
-      if (declared.name === port.targetPort && (declared.protocol ?? "TCP") === (port.protocol ?? "TCP"))
-        return declared.containerPort;
-    }
-  }
-  return undefined;
+function slicePort({ port: { name = "", protocol = "TCP", appProtocol }, target }: TargetPort): SlicePort {
+  return { name, port: target, protocol, ...(appProtocol === undefined ? {} : { appProtocol }) };
 }
 
 function sliceLabels(service: Service): Readonly<Record<string, string>> {

@@ -1,7 +1,8 @@
 // Plans a Service's legacy Endpoints object, for clients that predate EndpointSlices.
-import { type Endpoints, labelMapMatcher, type Pod, type Service } from "@triarch/apimachinery";
-import { podAddress, targetPort } from "./endpoint-slices.ts";
-import { isBeingDeleted, isReady, stableJson } from "./objects.ts";
+import { isReady, type Endpoints, labelMapMatcher, type Pod, type Service } from "@triarch/apimachinery";
+import { podAddress } from "./endpoint-slices.ts";
+import { isBeingDeleted, stableJson } from "./objects.ts";
+import { portResolver, type TargetPort } from "./target-ports.ts";
 
 /** Maximum addresses in one Endpoints object. The rest are omitted, and an annotation records that. */
 const endpointsAddressesMax = 1_000;
@@ -59,10 +60,13 @@ function subsetsOf(
 ): { readonly subsets: readonly Subset[]; readonly truncated: boolean } {
   const groups = new Map<string, { readonly ports: readonly Port[]; ready: Address[]; notReady: Address[] }>();
   const portless = service.spec?.clusterIP === "None" && (service.spec.ports ?? []).length === 0;
+  const portsOf = portResolver(service, (resolved) => {
+    const ports = resolved.map(endpointPort);
+    return { ports, key: stableJson(ports) };
+  });
   for (const pod of pods) {
-    const ports = portsOf(service, pod);
+    const { ports, key } = portsOf(pod);
     if (ports.length === 0 && !portless) continue;
-    const key = stableJson(ports);
     const group = groups.get(key) ?? { ports, ready: [], notReady: [] };
     groups.set(key, group);
     (publishesNotReady(service) || isReady(pod) ? group.ready : group.notReady).push(addressOf(service, pod));
@@ -90,21 +94,13 @@ function subsetsOf(
   return { subsets, truncated: total > endpointsAddressesMax };
 }
 
-function portsOf(service: Service, pod: Pod): readonly Port[] {
-  const ports = (service.spec?.ports ?? []).flatMap((port): Port[] => {
-    const target = targetPort(port, pod);
-    if (target === undefined) return [];
-    const { name = "", appProtocol, protocol = "TCP" } = port;
-    return [
-      {
-        ...(name === "" ? {} : { name }),
-        port: target,
-        protocol,
-        ...(appProtocol === undefined ? {} : { appProtocol }),
-      },
-    ];
-  });
-  return ports.sort((left, right) => ((left.name ?? "") < (right.name ?? "") ? -1 : 1));
+function endpointPort({ port: { name = "", appProtocol, protocol = "TCP" }, target }: TargetPort): Port {
+  return {
+    ...(name === "" ? {} : { name }),
+    port: target,
+    protocol,
+    ...(appProtocol === undefined ? {} : { appProtocol }),
+  };
 }
 
 function addressOf(service: Service, pod: Pod): Address {

@@ -28,7 +28,15 @@ export class IndexSet {
   }
 
   has(index: number): boolean {
-    return this.#ranges.some(([first, last]) => first <= index && index <= last);
+    let [low, high] = [0, this.#ranges.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const [first, last] = this.#ranges[middle] as Range;
+      if (index < first) high = middle;
+      else if (index > last) low = middle + 1;
+      else return true;
+    }
+    return false;
   }
 
   with(indexes: readonly number[]): IndexSet {

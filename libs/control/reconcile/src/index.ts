@@ -1,44 +1,31 @@
 export { withTriggerTime } from "./endpoint-trigger-time.ts";
 export { planDeployment } from "./deployment.ts";
-export type { DeploymentAction, DeploymentPlan, Now } from "./deployment.ts";
+export type { DeploymentAction, Now } from "./deployment.ts";
 export {
   managedByLabel,
   managedByValue,
   managedSlices,
   planEndpointSlices,
   serviceNameLabel,
-  targetPort,
 } from "./endpoint-slices.ts";
+export { TooManyPortsError } from "./target-ports.ts";
 export type { EndpointSlicePlan } from "./endpoint-slices.ts";
 export { planLoadBalancer, type HostAddresses, type LoadBalancerPlan } from "./load-balancer.ts";
 export { ingressIps } from "./pool-addresses.ts";
 export { freeSubnet, podRangesOf, strandedAddresses } from "./node-ipam.ts";
-export { controllerOf, isActive, isBeingDeleted, isReady, stableJson, timeMs } from "./objects.ts";
+export { controllerOf, isActive, isBeingDeleted, stableJson, timeMs } from "./objects.ts";
 export { planReplicaSet } from "./replica-set.ts";
-export type { ReplicaSetPlan } from "./replica-set.ts";
 export { planEndpoints } from "./endpoints.ts";
-export type { EndpointsPlan } from "./endpoints.ts";
 export { namespaceConditions, namespaceFinalizer, namespaceIsEmpty, planNamespace } from "./namespace-content.ts";
-export type { NamespaceContent, NamespacePlan } from "./namespace-content.ts";
+export type { NamespaceContent } from "./namespace-content.ts";
 export { planRootCa, rootCaName } from "./root-ca.ts";
-export type { RootCaPlan } from "./root-ca.ts";
 export { planGarbage } from "./garbage.ts";
-export type { GarbagePlan, OwnerState } from "./garbage.ts";
+export type { OwnerState } from "./garbage.ts";
 export { deletionPhase, OwnerGraph } from "./owner-graph.ts";
-export type { DeletionPhase, GraphNode } from "./owner-graph.ts";
-export {
-  isOutOfService,
-  nodeReadiness,
-  notReadyConditions,
-  planNodeHealth,
-  planNodeTaints,
-  taintKeys,
-} from "./node-health.ts";
-export type { NodeHealthPlan } from "./node-health.ts";
+export type { GraphNode } from "./owner-graph.ts";
+export { isOutOfService, nodeReadiness, notReadyConditions, planNodeHealth, planNodeTaints } from "./node-health.ts";
 export { hasEnded, planPodGarbage, terminatedPodsMax } from "./pod-garbage.ts";
-export type { PodGarbagePlan } from "./pod-garbage.ts";
 export { disruptionConditions, noExecuteTaints, planTaintEviction } from "./taint-eviction.ts";
-export type { TaintEvictionPlan } from "./taint-eviction.ts";
 export { mirroredSlices, mirrorManagedBy, planMirroredSlices } from "./endpoint-slice-mirror.ts";
 export {
   attributesClassesOf,
@@ -51,16 +38,9 @@ export {
   usesClaim,
   volumeFinalizer,
 } from "./storage-protection.ts";
-export {
-  asksControllers,
-  disruptionFailure,
-  needsControllerReplicas,
-  planDisruption,
-  podsOfBudget,
-} from "./disruption.ts";
+export { disruptionFailure, needsControllerReplicas, planDisruption, podsOfBudget } from "./disruption.ts";
 export { expectedPodCount } from "./expected-pods.ts";
 export type { Scalable } from "./expected-pods.ts";
-export type { DisruptionPlan } from "./disruption.ts";
 export { planQuota } from "./resource-quota.ts";
 export * from "./node-zones.ts";
 export * from "./workload.ts";
@@ -78,22 +58,15 @@ export { finishedCondition, ttlLeftMs } from "./job-outcome.ts";
 export { isTracked, jobTrackingFinalizer } from "./job-pods.ts";
 export type { JobBackoff } from "./job-tally.ts";
 export * from "./volume-matching.ts";
-export {
-  isReservedFor,
-  storageClassOf,
-  volumeAnnotation,
-  volumeAnnotations,
-  volumeMismatch,
-} from "@triarch/apimachinery";
+export { storageClassOf, volumeAnnotation, volumeAnnotations } from "@triarch/apimachinery";
 export * from "./attach-detach.ts";
 export * from "./storage-migration.ts";
 export * from "./volume-binding.ts";
 export * from "./local-path.ts";
 export * from "./autoscaler-replicas.ts";
 export * from "./autoscaler-behavior.ts";
-export { choosePodCidr, isDisrupted, type PodCidrChoice } from "./compat/nodes.ts";
-export { planServiceCidr, serviceCidrFinalizer, serviceCidrGraceMs, type ServiceCidrPlan } from "./service-cidr.ts";
-export type { Notice, Surroundings } from "./notices/notice.ts";
+export { planServiceCidr, serviceCidrFinalizer } from "./service-cidr.ts";
+export type { Surroundings } from "./notices/notice.ts";
 export { ignoredAnnotationNotices } from "./notices/network.ts";
 export { noticesOf } from "./notices/notices.ts";
 export { deviceEvictions, evictionConditionType, ruleCondition } from "./device-taints.ts";

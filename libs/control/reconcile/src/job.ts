@@ -1,5 +1,5 @@
 // Job: one round of running pods to completion.
-import type { Job, JobStatus, Pod } from "@triarch/apimachinery";
+import { isReady, type Job, type JobStatus, type Pod } from "@triarch/apimachinery";
 import type { Now } from "./deployment.ts";
 import { deadlineLeftMs, interimConditions, jobOutcome, trueCondition, type JobOutcome } from "./job-outcome.ts";
 import {
@@ -20,7 +20,7 @@ import {
   type JobBackoff,
   type JobTally,
 } from "./job-tally.ts";
-import { isActive, isBeingDeleted, isReady, isTerminating } from "./objects.ts";
+import { isActive, isBeingDeleted, isTerminating } from "./objects.ts";
 import { hasEnded } from "./pod-garbage.ts";
 import { burstReplicasMax, rankForDeletion } from "./replica-set.ts";
 import { compact, soonest, type PlannedEvent } from "./workload.ts";

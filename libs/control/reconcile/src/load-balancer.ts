@@ -16,7 +16,7 @@ import {
   type Service,
   type ServiceStatus,
 } from "@triarch/apimachinery";
-import { heldBackRemedy, isDisplacedBy, isHeldBack, nameOf } from "./address-sharing.ts";
+import { heldBackRemedy, isDisplacedBy, isHeldBack, nameOf, pendingReasons } from "./address-sharing.ts";
 import { stableJson } from "./objects.ts";
 import { addressIn, annotatedIps, choosePoolAddresses, ingressIps, type PoolInput } from "./pool-addresses.ts";
 
@@ -82,7 +82,7 @@ export function planLoadBalancer(service: Service, input: LoadBalancerInput): Lo
   const condition = {
     type: loadBalancerCondition,
     status: state,
-    reason: problem === undefined ? assignedReason : "AllocationFailed",
+    reason: problem === undefined ? assignedReason : pendingReasons[isHeldBack(service) ? "heldBack" : "unavailable"],
     message: problem ?? `${assignedPrefix}${ips.join(", ")}`,
     lastTransitionTime: previous?.status === state ? previous.lastTransitionTime : input.now,
   };

@@ -63,11 +63,11 @@ export function unsupportedByLocalPath(claim: PersistentVolumeClaim, storageClas
   return field === undefined ? undefined : `${field}; remove the field`;
 }
 
-/** Why the claim must wait: an earlier kubelet would put the volume into its data directory instead. */
+/** Why the claim must wait: a kubelet that reports no subfolder would put the volume into its data directory instead. */
 export function folderObstacle(storageClass: StorageClass, node: Node): string | undefined {
   const { folder } = folderOnNode(node, storageClass.parameters?.["nodePath"]);
   if (folder === undefined || subfolderOfNode(node) !== undefined) return undefined;
-  return `node ${nameOf(node)} has not reported that it can keep volumes in ${folder}; upgrade it if it runs 0.5.0 or earlier`;
+  return `node ${nameOf(node)} has not reported that it can keep volumes in ${folder}`;
 }
 
 /** The name derives from the claim's uid, so a repeated attempt cannot create a second volume. */

@@ -1,7 +1,7 @@
 // Decides whether a node is alive. A node sends heartbeats through its Lease and its status. If both are silent for the
 // grace period, its conditions become Unknown. Taints then block new pods (NoSchedule) and eventually evict running
 // ones (NoExecute).
-import type { Node, Pod, PodCondition, Taint } from "@triarch/apimachinery";
+import { isReady, type Node, type Pod, type PodCondition, type Taint } from "@triarch/apimachinery";
 import { lookupTable } from "@triarch/base";
 import type { Now } from "./deployment.ts";
 import { stableJson } from "./objects.ts";
@@ -125,9 +125,8 @@ export function planNodeTaints(
 
 /** The pod's conditions with Ready at False; undefined when it is not ready anyway. */
 export function notReadyConditions(pod: Pod, now: Now): readonly PodCondition[] | undefined {
-  const conditions = pod.status?.conditions ?? [];
-  if (!conditions.some((condition) => condition.type === "Ready" && condition.status === "True")) return undefined;
-  return conditions.map((condition) =>
+  if (!isReady(pod)) return undefined;
+  return pod.status?.conditions?.map((condition) =>
     condition.type === "Ready" ? { ...condition, status: "False", lastTransitionTime: now.text } : condition,
   );
 }

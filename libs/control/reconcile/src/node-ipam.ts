@@ -1,10 +1,5 @@
 // Pod ranges for nodes: the first free subnet of the cluster's range in each IP family.
-import { formatIp, parseIpRange, type IpFamily, type IpRange, type Node, type Pod } from "@triarch/apimachinery";
-
-/** Prefix lengths of a node's pod ranges. */
-export type NodeMaskSizes = Readonly<Record<IpFamily, number>>;
-
-export const defaultNodeMaskSizes: NodeMaskSizes = { IPv4: 24, IPv6: 64 };
+import { formatIp, parseIpRange, type IpRange, type Node, type Pod } from "@triarch/apimachinery";
 
 /** The ranges that are assigned to a node. */
 export function podRangesOf({ spec }: Node): IpRange[] {

@@ -1,5 +1,12 @@
 // Small facts about objects that several plans share.
-import { exactJson, type ObjectMeta, type OwnerReference, type Pod } from "@triarch/apimachinery";
+import {
+  daysFromEpoch,
+  exactJson,
+  isReady,
+  type ObjectMeta,
+  type OwnerReference,
+  type Pod,
+} from "@triarch/apimachinery";
 
 export interface Owned {
   readonly metadata?: ObjectMeta;
@@ -27,12 +34,6 @@ export function readySinceMs(pod: Pod): number | undefined {
   return ready?.status === "True" ? timeMs(ready.lastTransitionTime) : undefined;
 }
 
-export function isReady(pod: Pod): boolean {
-  return (
-    pod.status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") ?? false
-  );
-}
-
 /** Ready for at least `minReadySeconds`. */
 export function isAvailable(pod: Pod, minReadySeconds: number, nowMs: number): boolean {
   if (!isReady(pod)) return false;
@@ -54,20 +55,10 @@ export function timeMs(text: string | undefined): number {
   if (match === null) return 0;
   const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = match.slice(1, 7).map(Number);
   return (
-    daysFromCivil(year, month, day) * 86_400_000 +
+    daysFromEpoch(year, month, day) * 86_400_000 +
     ((hour * 60 + minute) * 60 + second) * 1_000 +
     Math.trunc(Number(match[7] ?? 0) * 1_000)
   );
-}
-
-/** Days since 1970-01-01 of a date of the proleptic Gregorian calendar. */
-function daysFromCivil(year: number, month: number, day: number): number {
-  const y = month <= 2 ? year - 1 : year;
-  const era = Math.floor(y / 400);
-  const yearOfEra = y - era * 400;
-  const dayOfYear = Math.floor((153 * (month + (month > 2 ? -3 : 9)) + 2) / 5) + day - 1;
-  const dayOfEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + dayOfYear;
-  return era * 146_097 + dayOfEra - 719_468;
 }
 
 /** JSON with sorted keys and without empty members: equal values have equal text. */

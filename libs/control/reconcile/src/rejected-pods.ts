@@ -1,6 +1,7 @@
 // Slows the replacement of pods that kubelets reject. Without it, one bad template makes several failed pods a second.
 // The failed pods are the only state, so a new leader continues the back-off, and deleting them ends it.
 import type { Pod } from "@triarch/apimachinery";
+import { backoffDelayMs } from "@triarch/base";
 import { timeMs } from "./objects.ts";
 
 /** A rejection after a race with another pod is normal. */
@@ -23,7 +24,7 @@ export function rejectionBackoff(
   const [newest] = rejected;
   const rounds = Math.floor(rejected.length / missingCount);
   if (newest === undefined || rounds < freeRounds) return undefined;
-  const leftMs = Math.min(delayMaxMs, delayFirstMs * 2 ** (rounds - freeRounds)) - ageMsOf(newest);
+  const leftMs = backoffDelayMs(rounds - freeRounds, { firstMs: delayFirstMs, maxMs: delayMaxMs }) - ageMsOf(newest);
   return leftMs > 0
     ? { leftMs, message: `Backing off after repeated rejections. ${newest.status?.message}` }
     : undefined;

@@ -1,16 +1,7 @@
 // ReplicaSet: keeps the desired number of active pods. The plan is level-based: desired minus observed.
-import { labelSelectorMatcher, type Pod, type ReplicaSet, type ReplicaSetStatus } from "@triarch/apimachinery";
+import { isReady, labelSelectorMatcher, type Pod, type ReplicaSet, type ReplicaSetStatus } from "@triarch/apimachinery";
 import { lookupTable } from "@triarch/base";
-import {
-  controllerOf,
-  isActive,
-  isAvailable,
-  isBeingDeleted,
-  isReady,
-  isTerminating,
-  readySinceMs,
-  timeMs,
-} from "./objects.ts";
+import { controllerOf, isActive, isAvailable, isBeingDeleted, isTerminating, readySinceMs, timeMs } from "./objects.ts";
 import { untilAvailableMs } from "./workload.ts";
 import { rejectionBackoff } from "./rejected-pods.ts";
 

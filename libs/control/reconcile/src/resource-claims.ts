@@ -104,11 +104,11 @@ function claimFromTemplate(
       namespace: pod.metadata?.namespace,
       name,
       generateName,
-      labels: spec.metadata?.labels,
-      annotations: { ...spec.metadata?.annotations, [podClaimAnnotation]: entry },
+      labels: spec?.metadata?.labels,
+      annotations: { ...spec?.metadata?.annotations, [podClaimAnnotation]: entry },
       ownerReferences: [controllerReference(pod, "v1", "Pod")],
     }),
-    spec: spec.spec,
+    spec: spec?.spec ?? {},
   };
 }
 

@@ -32,7 +32,7 @@ export function planQuota<Resource extends Counted>(
 ): QuotaStatus {
   const hard = quota.spec?.hard ?? {};
   const names = Object.keys(hard);
-  const used = new Map(Object.entries(quota.status?.used ?? {}).filter(([name]) => names.includes(name)));
+  const used = new Map(Object.entries(quota.status?.used ?? {}).filter(([name]) => Object.hasOwn(hard, name)));
   // Pods and ResourceClaims both count toward an extended resource.
   const total = new Map<string, Quantity>();
   const pods = (): readonly Pod[] =>
@@ -42,7 +42,7 @@ export function planQuota<Resource extends Counted>(
     if (own.length === 0) continue;
     for (const name of own) total.set(name, total.get(name) ?? zeroQuantity);
     const objects = objectsOf(resource);
-    const payers = isDeviceClaim(resource) ? payingPods(objects as readonly Claim[], pods()) : undefined;
+    const payers = isDeviceClaim(resource) ? payingPods(objects, pods()) : undefined;
     for (const object of objects as readonly JsonObject[]) {
       if (!isInScopes(resource, quota.spec ?? {}, object)) continue;
       const usage = quotaUsage(resource, object, now.ms, payers && { resourceOf, pod: payers.get(object) });

@@ -6,7 +6,7 @@ import { nameOf } from "./workload.ts";
 
 export const serviceCidrFinalizer = "networking.k8s.io/service-cidr-finalizer";
 /** An API server that has not seen the deletion yet may still allocate from the range. */
-export const serviceCidrGraceMs = 10_000;
+const serviceCidrGraceMs = 10_000;
 /** The API servers own this one, and serve its range whatever becomes of the object. */
 const defaultName = "kubernetes";
 

@@ -35,9 +35,10 @@ export function statefulPod(set: StatefulSet, ordinal: number, revision: Control
   const { metadata, spec } = podFromTemplate(set, templateOfRevision(revision));
   const name = `${nameOf(set)}-${ordinal}`;
   const claimed = (set.spec?.volumeClaimTemplates ?? []).map(nameOf);
+  const replaced = new Set(claimed);
   const volumes = [
     ...claimed.map((volume) => ({ name: volume, persistentVolumeClaim: { claimName: `${volume}-${name}` } })),
-    ...(spec.volumes ?? []).filter((volume) => !claimed.includes(volume.name)),
+    ...(spec.volumes ?? []).filter((volume) => !replaced.has(volume.name)),
   ];
   const labels = { ...metadata.labels, ...identityLabels(set, ordinal), [revisionLabel]: nameOf(revision) };
   return {
@@ -53,10 +54,15 @@ export function statefulClaims(set: StatefulSet, pod: Pod): readonly PersistentV
       ...template.metadata,
       name: `${nameOf(template)}-${nameOf(pod)}`,
       namespace: set.metadata?.namespace,
-      labels: { ...template.metadata?.labels, ...set.spec?.selector.matchLabels },
     }),
     spec: template.spec ?? {},
   }));
+}
+
+/** Adds the set's selector to a claim that is about to be created. For every claim, that would cost labels × claims × pods. */
+export function withSelectorLabels(set: StatefulSet, claim: PersistentVolumeClaim): PersistentVolumeClaim {
+  const labels = { ...claim.metadata?.labels, ...set.spec?.selector.matchLabels };
+  return { ...claim, metadata: { ...claim.metadata, labels } };
 }
 
 /**

@@ -1,8 +1,14 @@
 // StatefulSet: create in ascending order, scale down and update in descending order. OrderedReady takes one step at a
 // time and waits for availability; Parallel waits only during an update.
-import type { ControllerRevision, Pod, StatefulSet, StatefulSetStatus } from "@triarch/apimachinery";
+import {
+  isReady,
+  type ControllerRevision,
+  type Pod,
+  type StatefulSet,
+  type StatefulSetStatus,
+} from "@triarch/apimachinery";
 import { revisionLabel } from "./history.ts";
-import { isAvailable, isBeingDeleted, isReady, shareOf } from "./objects.ts";
+import { isAvailable, isBeingDeleted, shareOf } from "./objects.ts";
 import { hasEnded } from "./pod-garbage.ts";
 import { burstReplicasMax } from "./replica-set.ts";
 import { isCondemned, ordinalOf, statefulPod } from "./stateful-pods.ts";

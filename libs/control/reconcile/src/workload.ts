@@ -1,6 +1,6 @@
 // Building blocks of the workload plans.
-import type { OwnerReference, Pod, PodTemplateSpec } from "@triarch/apimachinery";
-import { isReady, readySinceMs, timeMs, type Owned } from "./objects.ts";
+import { isReady, type OwnerReference, type Pod, type PodTemplateSpec } from "@triarch/apimachinery";
+import { readySinceMs, timeMs, type Owned } from "./objects.ts";
 
 /** An Event that a plan wants recorded on its object. */
 export interface PlannedEvent {

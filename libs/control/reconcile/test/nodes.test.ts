@@ -1,13 +1,6 @@
 import t from "tap";
 import type { Node, Pod, Taint } from "@triarch/apimachinery";
-import {
-  isDisrupted,
-  notReadyConditions,
-  planNodeHealth,
-  planNodeTaints,
-  planPodGarbage,
-  planTaintEviction,
-} from "@triarch/reconcile";
+import { notReadyConditions, planNodeHealth, planNodeTaints, planPodGarbage, planTaintEviction } from "@triarch/reconcile";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };
 const graceMs = 40_000;
@@ -55,14 +48,6 @@ t.test("taints follow readiness, and other taints are preserved", async (t) => {
   t.same(short(planNodeTaints(node("True", bad), true, now)), ["gpu:NoSchedule"]);
   const cordoned: Node = { ...node("True"), spec: { unschedulable: true } };
   t.same(short(planNodeTaints(cordoned, true, now)), ["unschedulable:NoSchedule"]);
-});
-
-t.test("when most nodes are silent, the cluster counts as disrupted", async (t) => {
-  const nodes = (...ready: readonly string[]): readonly Node[] => ready.map((item) => node(item));
-  t.equal(isDisrupted(nodes("True", "Unknown")), false, "one of two may be sent off");
-  t.equal(isDisrupted(nodes("Unknown", "Unknown")), true);
-  t.equal(isDisrupted(nodes("True", "True", "Unknown", "Unknown", "Unknown")), true);
-  t.equal(isDisrupted(nodes("True")), false);
 });
 
 const taint: Taint = { key: "node.kubernetes.io/unreachable", effect: "NoExecute", timeAdded: now.text };

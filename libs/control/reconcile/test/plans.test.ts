@@ -1,6 +1,14 @@
 import t from "tap";
 import type { Deployment, Pod, ReplicaSet, Service } from "@triarch/apimachinery";
-import { choosePodCidr, planDeployment, planEndpointSlices, planReplicaSet, timeMs } from "@triarch/reconcile";
+import {
+  planDeployment,
+  planEndpointSlices,
+  planReplicaSet,
+  timeMs,
+  freeSubnet,
+  podRangesOf,
+} from "@triarch/reconcile";
+import { parseIpRange } from "@triarch/apimachinery";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };
 const labels = { app: "web" };
@@ -121,7 +129,7 @@ t.test("a roll-out keeps within its bounds and ends with the new set alone", asy
   );
   const next: Deployment = {
     ...first.deployment,
-    spec: web("img:2").spec as NonNullable<Deployment["spec"]>,
+    spec: web("img:2").spec,
     metadata: { ...first.deployment.metadata, generation: 2 },
   };
   const second = rollOut(next, first.sets);
@@ -132,14 +140,8 @@ t.test("a roll-out keeps within its bounds and ends with the new set alone", asy
 
 t.test("a rollback reuses the old template's set with a new revision", async (t) => {
   const first = rollOut(web("img:1"), []);
-  const second = rollOut(
-    { ...first.deployment, spec: web("img:2").spec as NonNullable<Deployment["spec"]> },
-    first.sets,
-  );
-  const third = rollOut(
-    { ...second.deployment, spec: web("img:1").spec as NonNullable<Deployment["spec"]> },
-    second.sets,
-  );
+  const second = rollOut({ ...first.deployment, spec: web("img:2").spec }, first.sets);
+  const third = rollOut({ ...second.deployment, spec: web("img:1").spec }, second.sets);
   t.equal(third.sets.length, 2);
   t.equal(third.deployment.metadata?.annotations?.["deployment.kubernetes.io/revision"], "3");
 });
@@ -207,6 +209,7 @@ t.test("endpoints follow readiness; an endpoint stays in its slice", async (t) =
 
 t.test("each node gets the first free network", async (t) => {
   const taken = [{ spec: { podCIDR: "10.244.0.0/24" } }, { spec: { podCIDR: "10.244.2.0/24" } }];
-  t.same(choosePodCidr({}, taken, "10.244.0.0/16"), { kind: "assign", podCidr: "10.244.1.0/24" });
-  t.same(choosePodCidr({}, taken, "10.244.0.0/24"), { kind: "exhausted" });
+  const free = (range: string) => freeSubnet(parseIpRange(range)!, 24, taken.flatMap(podRangesOf));
+  t.equal(free("10.244.0.0/16"), "10.244.1.0/24");
+  t.equal(free("10.244.0.0/24"), undefined);
 });

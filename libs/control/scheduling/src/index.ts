@@ -1,8 +1,5 @@
-export { tolerates } from "@triarch/apimachinery";
 export { schedule } from "./schedule.ts";
-export type { Decision } from "./schedule.ts";
 export { buildSnapshot, hasEnded } from "./snapshot.ts";
-export type { NodeInfo, Snapshot } from "./snapshot.ts";
 export { emptyListers } from "./framework.ts";
 export type { ClusterEvent, DeviceBinding, Listers, PluginArgs } from "./framework.ts";
 export { Planner } from "./planner.ts";
@@ -12,7 +9,6 @@ export { matchesNodeSelector, selectsNode } from "./plugins/node-affinity.ts";
 export { claimKeys, isClaimBound, isReachable } from "./plugins/volume-binding.ts";
 export type { ClaimBinding } from "./plugins/volume-binding.ts";
 export { preemptionReason } from "./preemption.ts";
-export type { Preemption } from "./preemption.ts";
 export { defaultProfile } from "./profile.ts";
 export type { Profile } from "./profile.ts";
 export { ClusterCache } from "./state/cluster-cache.ts";

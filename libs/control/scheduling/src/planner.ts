@@ -2,7 +2,16 @@
 import type { Pod } from "@triarch/apimachinery";
 import { assert, type Rng } from "@triarch/base";
 import { type Claim, isReservedForPod, podStepsMax } from "@triarch/device-allocation";
-import type { ClusterEvent, Cycle, DeviceBinding, Filter, Listers, Rejection } from "./framework.ts";
+import {
+  type ClusterEvent,
+  type Cycle,
+  type DeviceBinding,
+  type Filter,
+  type Listers,
+  type Rejection,
+  unresolvable,
+} from "./framework.ts";
+import { placementSteps } from "./placement-steps.ts";
 import { startDeviceSearch } from "./plugins/dynamic-resources.ts";
 import { heldNamespaceFilter } from "./plugins/node-basics.ts";
 import { type ClaimBinding, claimBindings } from "./plugins/volume-binding.ts";
@@ -13,6 +22,11 @@ import type { NodeState } from "./state/node-state.ts";
 
 const sampleNodesMin = 100;
 const samplePercentageMin = 5;
+/** How many steps of `placementSteps` take as long as one of the search for devices. */
+const placementStepsPerDeviceStep = 5;
+const tooCostly = unresolvable(
+  "the pod's affinity terms, spread constraints, tolerations and host ports take too long to evaluate in this cluster (use fewer)",
+);
 const noNodes = "no nodes available to schedule pods";
 
 /** The chosen node. The scores are weighted, in the order of `feasible`, and empty if there was no choice. */
@@ -30,7 +44,7 @@ export interface Placement {
 export interface NoFit {
   readonly kind: "unschedulable";
   /**
-   * The first of these that holds for some node: the search for its devices ran out of steps, it lacks devices, it lacks
+   * The first of these that holds for some node: the decision ran out of steps, it lacks devices, it lacks
    * capacity, or a constraint excludes it.
    */
   readonly code: "searchLimit" | "noDevices" | "noCapacity" | "constraints";
@@ -60,7 +74,7 @@ export class Planner {
 
   /**
    * Cost, unless it preempts: O(nodes sampled + distinct affinity terms), whatever the number of bound pods.
-   * @param deviceSteps bounds the search for devices
+   * @param deviceSteps bounds the search for devices, and the work on a pod with very many placement rules
    */
   plan(key: string, pod: Pod, profile: Profile = defaultProfile, deviceSteps = podStepsMax): Placement | NoFit {
     const cache = this.#cache;
@@ -78,6 +92,10 @@ export class Planner {
     cache.index.trim();
     const shape = cache.index.shapeOf(pod);
     const cycle: Cycle = { key, pod, shape, cache, listers: this.#listers, args: profile.args, devices: undefined };
+    if (placementSteps(shape, cache) > deviceSteps * placementStepsPerDeviceStep) {
+      const code = deviceSteps < podStepsMax ? "searchLimit" : "constraints";
+      return { ...this.#noFit(cycle, profile, () => tooCostly, tooCostly.reasons.join()), code };
+    }
     if (profile.filters.has("DynamicResources")) cycle.devices = startDeviceSearch(cycle, deviceSteps);
     const prepared = [heldNamespaceFilter, ...profile.filters.values()].map((plugin) => plugin(cycle));
     const podRejection = prepared.find((result) => typeof result === "object");

@@ -1,6 +1,6 @@
 // DefaultPreemption: finds the node on which deleting lower-priority pods makes the pod fit with the least harm.
 // A trial takes pods off the cached node and puts them back before it returns.
-import { labelSelectorMatcher, parseTime, type PodDisruptionBudget } from "@triarch/apimachinery";
+import { parseTime, type PodDisruptionBudget, selectorCache } from "@triarch/apimachinery";
 import type { Rng } from "@triarch/base";
 import { type Cycle, type Filter, type Rejection, unresolvable } from "./framework.ts";
 import type { NodeState, PlacedPod } from "./state/node-state.ts";
@@ -21,6 +21,7 @@ interface Candidate {
   readonly budgetViolations: number;
 }
 
+const selectorOfBudget = selectorCache(({ spec }: PodDisruptionBudget) => spec?.selector);
 const notHelpful = unresolvable("Preemption is not helpful for scheduling");
 const noVictims = unresolvable("No preemption victims found for incoming pod");
 
@@ -98,7 +99,7 @@ function budgetViolators({ listers }: Cycle, pods: readonly PlacedPod[]): Placed
     let violates = false;
     for (const budget of listers.disruptionBudgets(shape.namespace)) {
       const isCounted = Object.hasOwn(budget.status?.disruptedPods ?? {}, pod.metadata?.name ?? "");
-      if (isCounted || !labelSelectorMatcher(budget.spec?.selector).matches(shape.labels)) continue;
+      if (isCounted || !selectorOfBudget(budget).matches(shape.labels)) continue;
       const allowed = remaining.get(budget) ?? budget.status?.disruptionsAllowed ?? 0;
       remaining.set(budget, allowed - 1);
       violates ||= allowed <= 0;

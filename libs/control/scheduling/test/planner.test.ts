@@ -219,3 +219,42 @@ t.test("the pods of a held namespace wait", async (t) => {
   cache.setNamespace("ns", {});
   t.equal(feasible(pod("a")).length, 2);
 });
+
+const many = <T>(count: number, itemOf: (index: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => itemOf(i));
+const repelling = (count: number): Partial<PodSpec> => {
+  const terms = many(count, (i) => ({
+    topologyKey: zone,
+    labelSelector: { matchExpressions: [{ key: `k${i}`, operator: "DoesNotExist" }] },
+  }));
+  return { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } } };
+};
+
+t.test("a bound pod with more terms than there are cached counters keeps its counters", async (t) => {
+  const { cache, feasible } = cluster();
+  cache.setPod("ns/wide", pod("wide", repelling(2_000)), "n0");
+  const counters = () => [...cache.index.terms.values()].map(({ counter }) => counter);
+  t.same(feasible(pod("a")), ["n1"]);
+  const before = counters();
+  t.same(feasible(pod("a")), ["n1"]);
+  t.ok(counters().every((counter, i) => counter !== undefined && counter === before[i]));
+  cache.removePod("ns/wide");
+  t.same(feasible(pod("a")), ["n0", "n1"]);
+});
+
+t.test("a pod whose rules multiply is deferred, and past the final limit it is told why it cannot run", async (t) => {
+  const { cache, plan } = cluster({}, 20);
+  const constraints = (count: number): Partial<PodSpec> => ({
+    topologySpreadConstraints: many(count, (i) => ({
+      maxSkew: 1,
+      topologyKey: `t${i}`,
+      whenUnsatisfiable: "ScheduleAnyway",
+    })),
+  });
+  const quickly = (incoming: Pod) =>
+    new Planner(cache, emptyListers, seededRng(1)).plan("a", incoming, defaultProfile, 1);
+  t.match(quickly(pod("a", constraints(20))), { kind: "node" });
+  t.match(quickly(pod("a", repelling(500))), { code: "searchLimit" });
+  t.match(plan(pod("a", repelling(500))), { kind: "node" });
+  t.match(plan(pod("a", constraints(2_000))), { code: "constraints", message: /take too long to evaluate/ });
+});

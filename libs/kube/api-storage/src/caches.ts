@@ -1,6 +1,6 @@
 // Holds the dependencies of all storage operations, and one lazily started watch cache per storage prefix.
-import { StoreError, type StoreClient, type StoreKeyValue } from "@triarch/etcd-server/internal";
-import { assertDefined, type Clock } from "@triarch/base";
+import { StoreError, type StoreClient, type StoreKeyValue } from "@triarch/etcd-server";
+import { assertDefined, type Clock, type Timers } from "@triarch/base";
 import { DecodedObjects } from "./decoded-objects.ts";
 import { StorageError } from "./errors.ts";
 import { eventRingLimits, type EventRingLimits } from "./event-ring.ts";
@@ -10,8 +10,8 @@ import { ReadBarrier } from "./read-barrier.ts";
 import { withLeader } from "./store-failures.ts";
 import { ResourceForm, type FieldsOf, type MessageOf, type StoredObject, type TransformerOf } from "./stored-object.ts";
 import type { DecodeForeign } from "./stored-form.ts";
-import type { Timers } from "./timers.ts";
 import type { LoadProgress, ObjectKey, StoredResource } from "./types.ts";
+import { ScanTurns } from "./scan-turns.ts";
 import { WatchCache } from "./watch-cache.ts";
 
 /** How long a read waits for a cache to reach a revision. Kubernetes uses the same timeout. */
@@ -36,6 +36,7 @@ export class Caches {
   readonly store: StoreClient;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scanTurns: ScanTurns;
   readonly #parts: CachesParts;
   readonly #closing = new AbortController();
   readonly #barrier: ReadBarrier;
@@ -51,6 +52,7 @@ export class Caches {
     this.store = parts.store;
     this.clock = parts.clock;
     this.timers = parts.timers;
+    this.scanTurns = new ScanTurns(parts.timers, () => parts.clock.monotonicMs());
     this.#barrier = new ReadBarrier(() => this.reading(() => this.store.readBarrier()));
   }
 
@@ -221,7 +223,7 @@ export class Caches {
 
 /** Reports whether a definition's selectable fields have changed, so that its objects must be reindexed. */
 function isOutdated(known: StoredResource, wanted: StoredResource): boolean {
-  return known.custom?.indexedFields !== wanted.custom?.indexedFields;
+  return known.custom?.indexedFields.join() !== wanted.custom?.indexedFields.join();
 }
 
 export function tooLarge(requested: number, current: number): StorageError {

@@ -1,6 +1,6 @@
 // A fenced write is conditional on a second object. The fence is evaluated on one revision of that object, and the
 // store's transaction compares that revision, so no change can come between the two.
-import type { WriteGuard, WriteOutcome } from "@triarch/etcd-server/internal";
+import type { WriteGuard, WriteOutcome } from "@triarch/etcd-server";
 import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
 import { storeKey } from "./keys.ts";

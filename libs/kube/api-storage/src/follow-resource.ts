@@ -1,7 +1,7 @@
 // An internal watch for the server itself. It delivers every existing object and then every change until it is closed.
 import type { ResourceInfo } from "@triarch/api";
 import type { PlatformTimer, WithPlatform } from "@triarch/platform";
-import type { ResourceStore, WatchEvent, WatchSubscription } from "./internal.ts";
+import type { ResourceStore, WatchEvent, WatchSubscription } from "./index.ts";
 import { isCorruptRow } from "./readable.ts";
 
 export interface ResourceFollower {
@@ -30,7 +30,7 @@ export function followResource(
           try {
             if (event.kind === "object") onEvent(event);
           } catch (error) {
-            // An undecodable row must not stop the master. Clients that read it get the error.
+            // An undecodable row must not stop the server. Clients that read it get the error.
             if (!isCorruptRow(error)) throw error;
           }
           return true;

@@ -1,6 +1,6 @@
 // Reads changes that predate a cache from the store's history. A watch that moves here from another API server, or
 // resumes after a restart, can therefore continue without relisting.
-import type { StoreClient, StoreEvent } from "@triarch/etcd-server/internal";
+import type { StoreClient, StoreEvent } from "@triarch/etcd-server";
 import { keyPrefix, objectKey } from "./keys.ts";
 import type { ResourceForm, StoredObject } from "./stored-object.ts";
 import { CacheEvent } from "./watch-events.ts";

@@ -1,3 +1,11 @@
-export * from "./internal.ts";
-// These take the place of the exports of the same names above.
-export { followResource, openResourceStore, systemTimers } from "./compat/platform.ts";
+export { watchBufferEventsMax } from "./client-watch.ts";
+export { StorageError } from "./errors.ts";
+export type { StorageFailure } from "./errors.ts";
+export { storeKey } from "./keys.ts";
+export { openResourceStore } from "./resource-store.ts";
+export type { ResourceStoreOptions } from "./resource-store.ts";
+export { parseMetadata, selectableOutline, uidOf } from "./stored-form.ts";
+export type * from "./types.ts";
+export { followResource, type ResourceFollower } from "./follow-resource.ts";
+export { isCorruptRow, isReadable } from "./readable.ts";
+export { isSameObject, PreparedObject, storedValues, type EncodeForeign } from "./stored-values.ts";

@@ -9,11 +9,11 @@
 // clients do not each load a copy of the resource.
 import { decodeContinue, encodeContinue } from "./continue-token.ts";
 import { freshWaitMs, isCompacted, tooLarge, type Caches } from "./caches.ts";
-import { decodingSlices } from "./decoding-slices.ts";
 import { StorageError } from "./errors.ts";
 import { keyPrefix, objectKey, storeKey } from "./keys.ts";
 import { firstIndex } from "./chunked-map.ts";
 import { readPoint } from "./resource-version.ts";
+import { scanSlices } from "./scan-slices.ts";
 import { storageError } from "./store-failures.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type { ListOptions, ListResult, ObjectKey, Selection } from "./types.ts";
@@ -134,17 +134,17 @@ async function fromCache(
   const start = after === "" ? 0 : firstIndex(all.length, (at) => relativeKey(all[at] as StoredObject, page) > after);
   if (!hasSelectors(selection)) {
     const items = start === 0 && limit === 0 ? all : all.slice(start, limit === 0 ? undefined : start + limit);
-    const mustPause = decodingSlices(selection);
-    for (const object of items) if (mustPause(object)) await nextTurn(caches);
+    const mustPause = scanSlices(selection);
+    for (const object of items) if (mustPause(object)) await caches.scanTurns.next();
     return result(items, page, revision, all.length - start - items.length);
   }
   const items: StoredObject[] = [];
   const name = selection.fieldSelector?.exactly("metadata.name");
-  const mustPause = decodingSlices(selection);
+  const mustPause = scanSlices(selection);
   for (let at = start; at < all.length; at++) {
     const object = all[at] as StoredObject;
     if (name !== undefined && object.name !== name) continue;
-    if (mustPause(object)) await nextTurn(caches);
+    if (mustPause(object)) await caches.scanTurns.next();
     if (!selects(selection, object)) continue;
     items.push(object);
     if (items.length === limit) return result(items, page, revision, all.length - at - 1);
@@ -158,7 +158,7 @@ async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision
   const prefix = prefixOf(cache, page);
   const only = page.after === "" && resource.namespaced ? onlyKey(selection) : undefined;
   const items: StoredObject[] = [];
-  const mustPause = decodingSlices(selection);
+  const mustPause = scanSlices(selection);
   let startAfter = page.after === "" ? undefined : prefix + page.after;
   for (;;) {
     const rowsMax =
@@ -182,7 +182,7 @@ async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision
       startAfter = row.key;
       if (objectKey(resource, row.key) === undefined) continue;
       const object = caches.read(cache, row);
-      if (mustPause(object)) await nextTurn(caches);
+      if (mustPause(object)) await caches.scanTurns.next();
       if (!selects(selection, object)) continue;
       items.push(object);
       if (items.length === limit) return result(items, page, revision, range.count - at - 1);
@@ -200,10 +200,6 @@ function result(items: readonly StoredObject[], page: Page, revision: number, re
   return hasSelectors(page.selection)
     ? { ...base, continue: token }
     : { ...base, continue: token, remainingItemCount: remaining };
-}
-
-function nextTurn({ timers }: Caches): Promise<void> {
-  return new Promise((resolve) => void timers.soon(resolve));
 }
 
 function hasSelectors({ labelSelector, fieldSelector }: Selection): boolean {

@@ -1,9 +1,9 @@
 // Reads the whole state of one resource from this member's store, page by page, at one revision.
-import type { StoreClient, StoreRange } from "@triarch/etcd-server/internal";
+import type { Timers } from "@triarch/base";
+import type { StoreClient, StoreRange } from "@triarch/etcd-server";
 import { keyPrefix, objectKey } from "./keys.ts";
 import { OrderedObjects } from "./ordered-objects.ts";
 import type { ResourceForm } from "./stored-object.ts";
-import type { Timers } from "./timers.ts";
 
 const pageRows = 500;
 const pageBytes = 1024 * 1024;
@@ -38,7 +38,7 @@ export async function loadState(options: LoadOptions): Promise<{ revision: numbe
     reading = page.more && startAfter !== undefined ? store.list(prefix, { ...range, startAfter }) : undefined;
     reading?.catch(() => undefined);
     for (const [at, row] of page.rows.entries()) {
-      if (at > 0 && at % rowsPerTurn === 0) await new Promise<void>((resolve) => void timers.soon(resolve));
+      if (at > 0 && at % rowsPerTurn === 0) await timers.nextTurn();
       const key = objectKey(form.resource, row.key);
       if (key === undefined) continue;
       const object = form.read(key, row.value, row.modRevision);

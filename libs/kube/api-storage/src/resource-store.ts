@@ -1,7 +1,7 @@
 // Wires the caches, writes, lists and watches into a `ResourceStore`. See types.ts for its contract.
-import type { Clock } from "@triarch/base";
+import type { Clock, Timers } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
-import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { StoreClient } from "@triarch/etcd-server";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { Caches } from "./caches.ts";
 import { watchBufferEventsMax } from "./client-watch.ts";
@@ -14,7 +14,6 @@ import { readPoint } from "./resource-version.ts";
 import type { DecodeForeign } from "./stored-form.ts";
 import type { FieldsOf, MessageOf, TransformerOf } from "./stored-object.ts";
 import type { EncodeForeign, PreparedObject } from "./stored-values.ts";
-import { timersOf, type Timers } from "./timers.ts";
 import type {
   Decide,
   EncodedObject,
@@ -37,7 +36,7 @@ import { startWatch } from "./watches.ts";
 import { createObject, updateObject, type WriteParts } from "./writes.ts";
 
 /** Kubernetes keeps an event for an hour after it was last written. */
-export const eventTtlSeconds = 3_600;
+const eventTtlSeconds = 3_600;
 
 export interface ResourceStoreOptions {
   /** The caller owns the store, so `close` does not close it. */
@@ -77,7 +76,7 @@ class CachedResourceStore implements ResourceStore {
     this.#caches = new Caches({
       store,
       clock,
-      timers: options.timers ?? timersOf(platform),
+      timers: options.timers ?? platform.timers,
       fieldsOf: options.fieldsOf ?? nameFields,
       messageOf: options.messageOf ?? noMessage,
       transformerOf: options.transformerOf,

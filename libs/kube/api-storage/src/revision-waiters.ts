@@ -1,4 +1,4 @@
-import type { Timers } from "./timers.ts";
+import type { Timers } from "@triarch/base";
 
 interface Waiter {
   readonly revision: number;
@@ -22,11 +22,11 @@ export class RevisionWaiters {
       const waiter: Waiter = {
         revision,
         settle: (reached) => {
-          cancel();
+          timer.cancel();
           resolve(reached);
         },
       };
-      const cancel = this.#timers.after(timeoutMs, () => {
+      const timer = this.#timers.after(timeoutMs, () => {
         this.#waiters = this.#waiters.filter((other) => other !== waiter);
         resolve(false);
       });

@@ -3,7 +3,7 @@
 // A write must leave `marginFactor` times its account's usage free. One account therefore gets at most a quarter of the
 // reserve, and n of them n / (n + 3): whatever the others have done, there is room for one that has used little.
 // This is the dynamic threshold with which a switch shares its buffer among ports, and needs no agreement among servers.
-import type { Clock } from "@triarch/base";
+import { BoundedMap, type Clock } from "@triarch/base";
 
 const marginFactor = 3;
 /** A superseded revision occupies the store until a compaction, which by default takes between one and two of these. */
@@ -21,7 +21,7 @@ interface Usage {
 
 export class SharedReserve {
   readonly #clock: Clock;
-  readonly #accounts = new Map<string, Usage>();
+  readonly #accounts = new BoundedMap<string, Usage>(accountsMax);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -73,9 +73,7 @@ export class SharedReserve {
     const elapsed = Math.min(period - usage.period, usage.historyBytes.length);
     usage.historyBytes = [...Array<number>(elapsed).fill(0), ...usage.historyBytes].slice(0, usage.historyBytes.length);
     usage.period = period;
-    this.#accounts.delete(account);
-    this.#accounts.set(account, usage);
-    if (this.#accounts.size > accountsMax) this.#accounts.delete(this.#accounts.keys().next().value ?? "");
+    this.#accounts.setNewest(account, usage);
     return usage;
   }
 }

@@ -2,7 +2,7 @@
 // finalizers are removed, and the controllers that do so hold Leases. And a full store must not keep a pod from being
 // stopped, moved or restarted. The store bounds each reserve, and `SharedReserve` each account's part of "shared".
 import { guardNamespace, listAt, objectAt, rosterName, textAt, type JsonObject } from "@triarch/apimachinery";
-import type { SpaceReserve } from "@triarch/etcd-server/internal";
+import type { SpaceReserve } from "@triarch/etcd-server";
 import type { StoredResource } from "./types.ts";
 
 const controlLeaseNamespaces: ReadonlySet<unknown> = new Set(["kube-system", "kube-node-lease"]);

@@ -1,10 +1,10 @@
 // Translates store failures into storage errors, and retries the transient ones. A write is retried only after
 // "noLeader", where nothing was proposed, and never after an unknown outcome. A read is retried after any failure that
 // an election or a store reload can cause.
-import { assertNever, type Clock } from "@triarch/base";
-import { StoreError, type StoreFailure } from "@triarch/etcd-server/internal";
+import { assertNever, type Clock, type Timers } from "@triarch/base";
+import { StoreError, type StoreFailure } from "@triarch/etcd-server";
 import { StorageError, type StorageFailure } from "./errors.ts";
-import { pause, type Timers } from "./timers.ts";
+import { pause } from "./pause.ts";
 
 /** How long an operation waits for a leader before it gives up with "unavailable". Longer than an election. */
 const leaderWaitMs = 5_000;

@@ -3,7 +3,16 @@
 // `"metadata":{`, so serving an object needs no parsing. Other forms (JSON in another order, or Kubernetes' protobuf
 // envelope in an imported snapshot) are converted when they are read.
 import { utf8, utf8TextStrict } from "@triarch/base";
-import { exactJson, type JsonObject, type JsonValue, parseExactJson } from "@triarch/apimachinery";
+import {
+  childOf,
+  setOwn,
+  type MutableObject,
+  type MutableValue,
+  exactJson,
+  type JsonObject,
+  type JsonValue,
+  parseExactJson,
+} from "@triarch/apimachinery";
 import { memberOf } from "./json-members.ts";
 import { metadataText } from "./metadata-text.ts";
 import type { StoredResource } from "./types.ts";
@@ -121,6 +130,27 @@ export function parseMetadata(json: Uint8Array): JsonObject {
   return value === undefined ? {} : parseObject(value);
 }
 
+/**
+ * Parses only what field selectors can read of a custom resource: its type, its name, and the scalars at `paths`, such as
+ * `.spec.color`. The objects on those paths are present if they exist, so that their defaults apply.
+ */
+export function selectableOutline(json: Uint8Array, paths: readonly string[]): JsonObject {
+  const outline: MutableObject = {};
+  for (const path of [".apiVersion", ".kind", ".metadata.name", ".metadata.namespace", ...paths]) {
+    let [holder, bytes] = [outline, json];
+    for (const name of path.split(".").slice(1)) {
+      const value = memberOf(bytes, 0, utf8(JSON.stringify(name)));
+      if (value === undefined || value[0] === openingBracket) break;
+      if (value[0] !== openingBrace) {
+        setOwn(holder, name, parseExactJson(utf8TextStrict(value)) as MutableValue);
+        break;
+      }
+      [holder, bytes] = [childOf(holder, name), value];
+    }
+  }
+  return outline;
+}
+
 export function parseObject(value: Uint8Array): JsonObject {
   const parsed = parseExactJson(utf8TextStrict(value)) as JsonValue;
   if (parsed === null || typeof parsed !== "object" || Array.isArray(parsed)) throw new Error("not a JSON object");
@@ -131,6 +161,8 @@ const metadataBytes = utf8(metadataStart);
 const metadataName = utf8('"metadata"');
 const uidName = utf8('"uid"');
 const labelsName = utf8('"labels"');
+const openingBrace = 0x7b;
+const openingBracket = 0x5b;
 const closingBrace = 0x7d;
 const comma = 0x2c;
 

@@ -14,6 +14,7 @@ import {
   namesVersion,
   parseObject,
   readStored,
+  selectableOutline,
   withRevision,
   type DecodeForeign,
   type EncodedBytes,
@@ -24,7 +25,7 @@ import { storeKey } from "./keys.ts";
 import { PreparedObject } from "./stored-values.ts";
 import type { EncodedObject, ObjectKey, Selection, SelectorValues, StoredResource } from "./types.ts";
 
-/** Extracts selector fields. It gets the outline (`outlineOf`) of a built-in object, but all of a custom resource or ResourceSlice. */
+/** Extracts selector fields. It gets the outline (`outlineOf`) of a built-in object, the `selectableOutline` of a custom resource, and all of a ResourceSlice. */
 export type FieldsOf = (resource: StoredResource, object: JsonObject) => SelectorValues;
 /** Encodes an object's JSON as protobuf. The result is valid until the next call. `@triarch/api` implements it. */
 export type MessageOf = (resource: StoredResource, json: Uint8Array) => Uint8Array;
@@ -172,13 +173,17 @@ export class ResourceForm {
   /** An object whose selector fields cannot be extracted counts as corrupt, like one with malformed JSON. */
   fieldsOf(key: ObjectKey, object: JsonObject | Uint8Array): SelectorValues {
     try {
-      // Only the selectable fields of a custom resource, and a slice's `spec.pool.name`, lie outside the outline.
-      const isDeep = (this.resource.custom?.indexedFields ?? "") !== "" || this.resource.kind === "ResourceSlice";
-      const known = object instanceof Uint8Array ? parseObject(isDeep ? object : outlineOf(object)) : object;
-      return this.#fieldsOf(this.resource, known);
+      return this.#fieldsOf(this.resource, object instanceof Uint8Array ? this.#selectable(object) : object);
     } catch (error) {
       throw this.#corrupt(key, error);
     }
+  }
+
+  #selectable(json: Uint8Array): JsonObject {
+    const { custom, kind } = this.resource;
+    if (custom !== undefined) return selectableOutline(json, custom.indexedFields);
+    // A slice's `spec.pool.name` lies outside the outline.
+    return parseObject(kind === "ResourceSlice" ? json : outlineOf(json));
   }
 
   #corrupt(key: ObjectKey, cause: unknown): StorageError {

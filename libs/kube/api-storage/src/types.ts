@@ -24,6 +24,8 @@ export type SelectorValues = Readonly<Record<string, string>>;
 export interface LabelMatcher {
   /** If true, the list is treated as having no selector. */
   readonly matchesEverything?: boolean;
+  /** The most keys that one match looks up. Scans count them as work. */
+  readonly keyCount?: number;
   matches(labels: SelectorValues): boolean;
 }
 

@@ -4,8 +4,8 @@
 // I2: `revision` never decreases.
 // I3: A watcher gets every change after its start, or ends with "expired" if the store has compacted changes that the
 //     cache has not seen.
-import { assert, type Clock, nextBackoffMs } from "@triarch/base";
-import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server/internal";
+import { assert, type Clock, nextBackoffMs, type Timer, type Timers } from "@triarch/base";
+import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server";
 import type { ClientWatch } from "./client-watch.ts";
 import { StorageError } from "./errors.ts";
 import { EventRing, type EventRingLimits } from "./event-ring.ts";
@@ -17,7 +17,7 @@ import { RevisionWaiters } from "./revision-waiters.ts";
 import { SharedVersions } from "./shared-versions.ts";
 import { storageError } from "./store-failures.ts";
 import type { ResourceForm, StoredObject } from "./stored-object.ts";
-import { pause, type Timers } from "./timers.ts";
+import { pause } from "./pause.ts";
 import type { LoadProgress, ObjectKey } from "./types.ts";
 import { bookmarkEvent, EventViews, type CacheEvent } from "./watch-events.ts";
 import { WatcherIndex } from "./watcher-index.ts";
@@ -63,7 +63,7 @@ export class WatchCache {
   #coldAtMs = 0;
   #trouble = "not loaded yet";
   #running: Promise<void> | undefined;
-  #cancelBookmarks: (() => void) | undefined;
+  #bookmarkTimer: Timer | undefined;
   #extending: Promise<void> | undefined;
   /** The history after any revision up to this one is known to be unavailable. */
   #unreachable = -1;
@@ -196,7 +196,7 @@ export class WatchCache {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#cancelBookmarks?.();
+    this.#bookmarkTimer?.cancel();
     this.#waiters.giveUp();
     for (const watch of this.#watchers.all()) watch.end({ kind: "closed" });
     this.#objects.retire();
@@ -302,6 +302,7 @@ export class WatchCache {
     const views = new EventViews(change);
     try {
       this.#watchers.candidates(change, (watch) => {
+        if (watch.isCostly) return watch.offerUntested(views);
         const event = views.for(watch.selection);
         if (event === undefined) return;
         watch.offer(event, change.revision);
@@ -336,7 +337,7 @@ export class WatchCache {
   }
 
   #scheduleBookmarks(): void {
-    this.#cancelBookmarks = this.#parts.timers.after(bookmarkPeriodMs, () => {
+    this.#bookmarkTimer = this.#parts.timers.after(bookmarkPeriodMs, () => {
       for (const watch of this.#watchers.all()) {
         this.bookmark(watch);
         watch.flush();

@@ -3,9 +3,9 @@
 // can come between the two, so there is neither a gap nor a duplicate.
 import type { Caches } from "./caches.ts";
 import { ClientWatch, type CatchUpStep } from "./client-watch.ts";
-import { decodingSlices } from "./decoding-slices.ts";
 import { StorageError } from "./errors.ts";
 import { readPoint, type ReadPoint } from "./resource-version.ts";
+import { scanSlices } from "./scan-slices.ts";
 import { storageError } from "./store-failures.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type { Selection, StoredResource, WatchEvent, WatchOptions, WatchSink, WatchSubscription } from "./types.ts";
@@ -33,9 +33,10 @@ export function startWatch(
     allowBookmarks: options.allowBookmarks === true,
     sink,
     timers: caches.timers,
+    scanTurns: caches.scanTurns,
     bufferEventsMax: parts.bufferEventsMax,
     onDone: () => {
-      cancelTimeout();
+      timer.cancel();
       options.signal?.removeEventListener("abort", close);
       caches.signal.removeEventListener("abort", stop);
       cache?.removeWatcher(watch);
@@ -48,7 +49,7 @@ export function startWatch(
     watch.flush();
     watch.end({ kind: "timeout" });
   };
-  const cancelTimeout = caches.timers.after(options.timeoutMs, timeout);
+  const timer = caches.timers.after(options.timeoutMs, timeout);
   options.signal?.addEventListener("abort", close, { once: true });
   caches.signal.addEventListener("abort", stop, { once: true });
   if (options.signal?.aborted === true) close();
@@ -130,7 +131,7 @@ function* stateEvents(
   selection: Selection,
   end: WatchEvent | undefined,
 ): Generator<CatchUpStep> {
-  const mustPause = decodingSlices(selection);
+  const mustPause = scanSlices(selection);
   for (const object of objects) {
     if (mustPause(object)) yield "pause";
     if (selects(selection, object)) yield objectEvent("ADDED", object);
@@ -143,7 +144,7 @@ function* changeEvents(
   selection: Selection,
   end: WatchEvent | undefined,
 ): Generator<CatchUpStep> {
-  const mustPause = decodingSlices(selection);
+  const mustPause = scanSlices(selection);
   for (const change of changes) {
     if (mustPause(change.current ?? change.previous)) yield "pause";
     const event = new EventViews(change).for(selection);

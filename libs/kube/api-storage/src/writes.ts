@@ -2,7 +2,7 @@
 // An update starts from the cached object, which is free and usually current. It reports an error or a no-op only after
 // it has confirmed that the object it decided on was fresh.
 import type { JsonObject } from "@triarch/apimachinery";
-import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server/internal";
+import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server";
 import type { Caches } from "./caches.ts";
 import { StorageError } from "./errors.ts";
 import { writeFenced } from "./fence.ts";
@@ -26,7 +26,7 @@ import type {
 import type { WatchCache } from "./watch-cache.ts";
 
 /** After this many lost races, an update fails with "conflict". Each race means that another write succeeded. */
-export const updateAttemptsMax = 64;
+const updateAttemptsMax = 64;
 
 export interface WriteParts {
   readonly caches: Caches;

@@ -1,10 +1,10 @@
 // The shared reserve behind resource storage, on a store that is at its quota and never compacts by itself.
 import type { JsonObject } from "@triarch/apimachinery";
-import { memoryStore, StoreError, type StoreClient } from "@triarch/etcd-server/internal";
-import { FakeClock } from "@triarch/time";
+import { memoryStore, StoreError, type StoreClient } from "@triarch/etcd-server";
+import { FakeClock } from "@triarch/test-support";
 import t, { type Test } from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { openResourceStore, StorageError, type ResourceStore } from "../src/internal.ts";
+import { openResourceStore, StorageError, type ResourceStore } from "../src/index.ts";
 import { historyPeriodMs } from "../src/shared-reserve.ts";
 import { configMap, configMaps, pods, testFields } from "./storage-fixture.ts";
 

@@ -1,8 +1,8 @@
 // Reads and writes of a resource whose cache has not loaded yet, and the bounds that keep large objects from piling up.
 import t, { type Test } from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import type { StoreClient } from "@triarch/etcd-server/internal";
-import { parseMetadata, type LoadProgress } from "../src/internal.ts";
+import type { StoreClient } from "@triarch/etcd-server";
+import { parseMetadata, type LoadProgress } from "../src/index.ts";
 import { outlineOf } from "../src/json-members.ts";
 import { decodedBytesMax } from "../src/decoded-objects.ts";
 import {

@@ -1,7 +1,7 @@
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
-import type { Change, EncodedObject } from "../src/internal.ts";
+import type { Change, EncodedObject } from "../src/index.ts";
 import {
   configMap,
   configMaps,

@@ -1,22 +1,23 @@
 // Test fixtures for resource storage: resources, a recording sink and a fake clock.
-import { utf8Text } from "@triarch/base";
+import { type Timers, utf8Text } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
-import { memoryStore, type MemoryStore } from "@triarch/etcd-server/internal";
+import { memoryStore, type MemoryStore } from "@triarch/etcd-server";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
-import { openResourceStore, StorageError, type ResourceStore, type ResourceStoreOptions } from "../src/internal.ts";
-import type {
-  FieldMatcher,
-  LabelMatcher,
-  StoredResource,
-  Timers,
-  WatchEnd,
-  WatchEvent,
-  WatchOptions,
-  WatchSink,
-  WatchSubscription,
-} from "../src/internal.ts";
-import { timersOf } from "../src/timers.ts";
+import { FakeClock } from "@triarch/test-support";
+import {
+  type FieldMatcher,
+  type LabelMatcher,
+  openResourceStore,
+  type ResourceStore,
+  type ResourceStoreOptions,
+  StorageError,
+  type StoredResource,
+  type WatchEnd,
+  type WatchEvent,
+  type WatchOptions,
+  type WatchSink,
+  type WatchSubscription,
+} from "../src/index.ts";
 
 export const configMaps: StoredResource = {
   group: "",
@@ -106,12 +107,11 @@ export interface Fixture {
 
 export function openFixture(options: Partial<ResourceStoreOptions> = {}): Fixture {
   const clock = new FakeClock();
-  const timers = timersOf({ ...systemPlatform, timers: clock });
   const store = memoryStore({ clock });
   const opened: ResourceStore[] = [];
   const another = (more: Partial<ResourceStoreOptions> = {}): ResourceStore => {
     const resourceStore = openResourceStore(
-      { store, clock, timers, fieldsOf: testFields, ...options, ...more },
+      { store, clock, timers: clock, fieldsOf: testFields, ...options, ...more },
       { platform: systemPlatform },
     );
     opened.push(resourceStore);
@@ -121,7 +121,7 @@ export function openFixture(options: Partial<ResourceStoreOptions> = {}): Fixtur
     store,
     resources: another(),
     clock,
-    timers,
+    timers: clock,
     pass: (byMs) => clock.pass(byMs, settle),
     another,
     close: async () => {

@@ -1,6 +1,6 @@
 // A cache keeps little of the past, and watches still resume over all that the store has.
 import t, { type Test } from "tap";
-import type { StoreClient } from "@triarch/etcd-server/internal";
+import type { StoreClient } from "@triarch/etcd-server";
 import { EventRing, eventRingLimits, freshBytesMin, holdMs, staleBytesMax } from "../src/event-ring.ts";
 import { KeptMessages } from "../src/kept-messages.ts";
 import type { CacheEvent } from "../src/watch-events.ts";

@@ -4,8 +4,8 @@
 import t from "tap";
 import { seededRng, utf8Text, type Rng } from "@triarch/base";
 import type { JsonObject } from "@triarch/apimachinery";
-import type { MemoryStore, StoreEvent } from "@triarch/etcd-server/internal";
-import { StorageError, type ResourceStore, type Selection, type WatchEvent } from "../src/internal.ts";
+import type { MemoryStore, StoreEvent } from "@triarch/etcd-server";
+import { StorageError, type ResourceStore, type Selection, type WatchEvent } from "../src/index.ts";
 import { configMap, configMaps, field, label, openFixture, Recorder, settle } from "./storage-fixture.ts";
 
 const runs = 30;

@@ -2,10 +2,10 @@
 import { MessageChannel } from "node:worker_threads";
 import t from "tap";
 import { seededRng, utf8Text } from "@triarch/base";
-import { connectStore, serveStore, startStoreMember, type StoreClient } from "@triarch/etcd-server/internal";
+import { connectStore, serveStore, startStoreMember, type StoreClient } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { openResourceStore, StorageError, type Fence, type ResourceStore } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { openResourceStore, StorageError, type Fence, type ResourceStore } from "../src/index.ts";
 import { configMap, configMaps, failureOf, label, names, pod, pods, Recorder, testFields } from "./storage-fixture.ts";
 
 interface RealStore {

@@ -1,8 +1,8 @@
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import type { StoreWatchHandlers } from "@triarch/etcd-server/internal";
+import type { StoreWatchHandlers } from "@triarch/etcd-server";
 import { parseFieldSelector, parseLabelSelector } from "@triarch/apimachinery";
-import type { Change, ResourceStore } from "../src/internal.ts";
+import type { Change, ResourceStore } from "../src/index.ts";
 import {
   configMap,
   configMaps,

@@ -1,13 +1,6 @@
 // The schema, and the codecs, documents and defaults derived from it.
-export type {
-  FieldSchema,
-  GroupVersionKind,
-  ListType,
-  ScalarKind,
-  TypeSchema,
-  ValueSchema,
-} from "./schema/type-schema.ts";
-export type { ResourceInfo, SubresourceInfo } from "./schema/resource-info.ts";
+export type { FieldSchema, ValueSchema } from "./schema/type-schema.ts";
+export type { ResourceInfo } from "./schema/resource-info.ts";
 export type { CustomConversion, CustomType } from "./schema/custom-type.ts";
 export { ConversionError, conversionReview, readConverted } from "./custom/conversion-review.ts";
 export { customResources, storedCustomResource } from "./custom/custom-resources.ts";
@@ -22,21 +15,18 @@ export {
   protobufList,
   protobufMessage,
 } from "./protobuf/envelope.ts";
-export type { ProtobufDocument, ProtobufList } from "./protobuf/envelope.ts";
 export { watchFrame, watchFramePieces } from "./protobuf/watch-frame.ts";
 export { decodeStored } from "./decoding/read-stored.ts";
-export { nestingDepthMax as protobufNestingDepthMax, ProtobufError } from "./protobuf/wire.ts";
+export { ProtobufError } from "./protobuf/wire.ts";
 export { checkStructure, prune, readStructure } from "./structure/structure.ts";
 export { copyWithEmptied } from "./structure/emptied.ts";
 export { storeEmptyLists } from "./structure/stored-lists.ts";
-export type { StructureResult } from "./schema/structure-result.ts";
 export { decodingErrorText, findingsMax, findingText } from "./structure/findings.ts";
 export type { Finding } from "./schema/structure-result.ts";
 export { inTextOrder } from "./structure/finding-order.ts";
 export { foldRepeated } from "./structure/repeated-members.ts";
 export { jsonDepthMax, JsonSyntaxError } from "./structure/json-scanner.ts";
 export { parseJson } from "./structure/json-text.ts";
-export type { JsonText } from "./structure/json-text.ts";
 export { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList } from "./discovery/discovery.ts";
 export { readResourceList } from "./discovery/remote-versions.ts";
 export type { RemoteVersion } from "./discovery/remote-versions.ts";
@@ -48,30 +38,18 @@ export {
   openApiV2Document,
   openApiV2InStages,
 } from "./openapi/documents.ts";
-export type { OpenApiDocument, OpenApiV2Document } from "./openapi/documents.ts";
 export { customPatchContentTypes, patchContentTypes } from "./openapi/operations.ts";
 export { convertToVersion, storageApiVersion } from "./conversion/versions.ts";
 export { applyDefaults } from "./defaults/defaults.ts";
 export { defaultObject, readObject } from "./decoding/any-resource.ts";
 export { aggregateContainerResources } from "./defaults/pod-resources.ts";
-export type { Amounts } from "./defaults/pod-resources.ts";
 export { apiVersionOf, findKind, findResource, resources } from "./schema/resources.ts";
 
 // Strategies and other kind-specific rules.
-export type {
-  DeletionRequest,
-  KindStrategy,
-  Requester,
-  ScaleAccess,
-  SubresourceRules,
-  WriteContext,
-  StagedValidation,
-} from "./schema/strategy.ts";
+export type { ScaleAccess, SubresourceRules, StagedValidation } from "./schema/strategy.ts";
 export { strategyFor } from "./kinds/registry.ts";
 export { isReservedNameError, staticNameSuffix } from "./kinds/static-names.ts";
-export type { StrategyKey } from "./kinds/registry.ts";
 export { shouldDeleteDuringUpdate, planDeletion } from "./kinds/deletion.ts";
-export type { DeletionOptions, DeletionPlan, PropagationPolicy } from "./kinds/deletion.ts";
 export { isExtendedResource } from "./validation/resources.ts";
 export { qosClass } from "./kinds/pods.ts";
 export { podEphemeralContainers, podResize } from "./kinds/pod-subresources.ts";
@@ -89,7 +67,6 @@ export {
   failedDiscoveryCondition,
   unreachableCondition,
 } from "./kinds/api-availability.ts";
-export type { ApiServiceBacking } from "./kinds/api-availability.ts";
 export { fixedFlowSchemas, fixedPriorityLevels } from "./validation/fixed-flow-control.ts";
 export { tokenVolumePrefix } from "./kinds/pods.ts";
 export { requestedOrganizations } from "./validation/pem.ts";
@@ -97,9 +74,8 @@ export { requestedOrganizations } from "./validation/pem.ts";
 // Admission policies and webhook reviews.
 export {
   compileConditions,
-  compilePolicy,
+  compilePolicyInStages,
   evaluatePolicy,
-  evaluateValidatingPolicy,
   meetsConditions,
 } from "./policies/validating-policy.ts";
 export type { ExpressionInput, NamedExpression } from "./policies/expressions.ts";
@@ -111,7 +87,7 @@ export {
   reviewVersion,
 } from "./policies/admission-review.ts";
 export type { AdmissionReviewResult } from "./policies/admission-review.ts";
-export { compileMutatingPolicy, mutateByPolicy } from "./policies/mutating-policy.ts";
+export { compileMutatingPolicyInStages, mutateByPolicy } from "./policies/mutating-policy.ts";
 export type { MutatingPolicy } from "./policies/mutating-policy.ts";
 export type { CommonPolicy, CompiledPolicy, PolicyFailure, PolicyVerdict } from "./policies/validating-policy.ts";
 export { policyWarnings, resourcesOfPolicy } from "./policies/type-check.ts";
@@ -133,11 +109,9 @@ export type { ClaimContext, Counted } from "./quota/quota-usage.ts";
 export { applyMergePatch } from "./patch/merge-patch.ts";
 export { applyJsonPatch, jsonPatchOperationsMax } from "./patch/json-patch.ts";
 export { applyStrategicMergePatch } from "./patch/strategic-merge-patch.ts";
-export type { TypeFieldsLookup } from "./patch/strategic-merge-patch.ts";
 export { goValueText, jsonTypeName, malformedPatch, PatchError, unreadablePatch } from "./patch/patch-error.ts";
 
 // Server-side apply and managed fields.
-export type { ApplyDeduced, ApplyList, ApplyMap, ApplyScalar, ApplyType, ListKey } from "./schema/apply-schema.ts";
 export {
   applyConfiguration,
   keepUnchangedTimes,
@@ -145,15 +119,13 @@ export {
   trackUpdate,
   trackUpdateInStages,
 } from "./apply/field-manager.ts";
-export type { ApplyWrite } from "./apply/field-manager.ts";
-export type { ManagedResource, ManagedWrite } from "./apply/managed-scope.ts";
+export type { ManagedResource } from "./apply/managed-scope.ts";
 export { managedFieldsAfterScale, managedFieldsOfScale } from "./apply/scale-fields.ts";
 export type { ScaleMapping } from "./apply/scale-fields.ts";
 
 // Server-side tables.
 export { inRowOrder, partialObjectMetadata, renderTable } from "./tables/table.ts";
-export type { IncludeObject, TableOptions } from "./tables/table.ts";
-export type { ColumnDefinition, KindTable } from "./schema/kind-table.ts";
+export type { IncludeObject } from "./tables/table.ts";
 export { tableFor } from "./tables/registry.ts";
 export { ageText } from "./tables/cells.ts";
 export { podSummary } from "./tables/pods.ts";
@@ -161,35 +133,7 @@ export { validateBounded } from "./validation/bounded-validation.ts";
 export { applyInStages } from "./apply/field-manager.ts";
 export { finish as finishStages, type Stages } from "./stages.ts";
 export { valueText } from "./patch/strategic-lists.ts";
-export { bindPod, containerNames, validateScale } from "./compat/kinds.ts";
-export { RecurringTexts } from "./compat/recurring-texts.ts";
-export * from "./compat/apimachinery.ts";
 
-// Former names, kept because they were released.
-export {
-  /** @deprecated Use `aggregateContainerResources`. */
-  aggregateContainerResources as togetherOf,
-} from "./defaults/pod-resources.ts";
-export {
-  /** @deprecated Use `failedDiscoveryCondition`. */
-  failedDiscoveryCondition as silentCondition,
-} from "./kinds/api-availability.ts";
-export {
-  /** @deprecated Use `shouldDeleteDuringUpdate`. */
-  shouldDeleteDuringUpdate as goesAfterUpdate,
-} from "./kinds/deletion.ts";
-export {
-  /** @deprecated Use `readAdmissionResponse`. */
-  readAdmissionResponse as readReviewAnswer,
-} from "./policies/admission-review.ts";
-export type {
-  /** @deprecated Use `AdmissionReviewResult`. */
-  AdmissionReviewResult as ReviewAnswer,
-} from "./policies/admission-review.ts";
-export {
-  /** @deprecated Use `evaluateValidatingPolicy`. */
-  evaluateValidatingPolicy as judgeByPolicy,
-} from "./policies/validating-policy.ts";
 export { isAddedResource, previousKubernetesVersion, resourcesOf, type ServedRelease } from "./schema/additions.ts";
 export { newFieldUses, resourcesWithNewUses } from "./previous-release/new-uses.ts";
 export {

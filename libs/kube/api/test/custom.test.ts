@@ -6,7 +6,7 @@ import { assertDefined } from "@triarch/base";
 import { createdFields } from "../src/apply/created-fields.ts";
 import { sharedCreatedFields } from "../src/apply/known-shapes.ts";
 import { scopeOf } from "../src/apply/managed-scope.ts";
-import { compileRules } from "../src/validation/custom-rules.ts";
+import { ruleTreeOf } from "../src/validation/rule-tree.ts";
 import { listTypeErrors } from "../src/custom/list-types.ts";
 import { Correlation } from "../src/validation/correlation.ts";
 import type { SchemaNode } from "../src/validation/crd-tree.ts";
@@ -44,7 +44,7 @@ t.test("rules at each level of a deep schema visit nested values once", async (t
   for (let level = 0; level < 300; level++) {
     schema = { type: "object", properties: { a: schema }, "x-kubernetes-validations": [{ rule: "has(self.a)" }] };
   }
-  t.ok(compileRules(schema, true));
+  t.ok(ruleTreeOf(schema, true));
   t.ok(reads < 10, `${reads} looks at the innermost value`);
 });
 

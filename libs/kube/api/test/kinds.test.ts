@@ -1,15 +1,5 @@
 import t from "tap";
-import {
-  bindPod,
-  findResource,
-  shouldDeleteDuringUpdate,
-  namespaceFinalize,
-  planDeletion,
-  qosClass,
-  type ResourceInfo,
-  strategyFor,
-  validateScale,
-} from "@triarch/api";
+import { findResource, shouldDeleteDuringUpdate, namespaceFinalize, planDeletion, qosClass, type ResourceInfo, strategyFor } from "@triarch/api";
 import { deepCopy, type JsonObject, type MutableObject, timeText } from "@triarch/apimachinery";
 import { create, nowMs, update } from "./strategy-server.ts";
 
@@ -89,7 +79,6 @@ t.test("scale", async (t) => {
   });
   scale?.set(deployment, 4);
   t.equal(part(deployment, "spec")["replicas"], 4);
-  t.match(validateScale({ spec: { replicas: -1 } }), [{ field: "spec.replicas", type: "FieldValueInvalid" }]);
   t.equal(strategyFor(pods).scale, undefined);
 });
 
@@ -204,19 +193,6 @@ t.test("a namespace is deleted after its content", async (t) => {
   t.match(namespaceFinalize.validate({ spec: { finalizers: ["kubernetes", "x"] } }), [{ field: "spec.finalizers[1]" }]);
   t.strictSame(finalized["status"], { phase: "Terminating" }, "finalize changes nothing else");
   t.equal(shouldDeleteDuringUpdate(strategy, finalized), true);
-});
-
-t.test("binding", async (t) => {
-  const pod = made(pods, podBody());
-  const binding = { metadata: { name: "p", annotations: { a: "1" } }, target: { kind: "Node", name: "n1" } };
-  t.equal(bindPod(pod, binding, nowMs), undefined);
-  t.match(pod, {
-    metadata: { annotations: { a: "1" }, generation: 1 },
-    spec: { nodeName: "n1" },
-    status: { conditions: [{ type: "PodScheduled", status: "True", lastTransitionTime: timeText(nowMs) }] },
-  });
-  t.equal(bindPod(pod, binding, nowMs), 'pod p is already assigned to node "n1"');
-  t.match(bindPod(made(pods, podBody({ schedulingGates: [{ name: "g" }] })), binding, nowMs), /schedulingGates/);
 });
 
 t.test("a Service keeps its addresses and drops fields that its new type lacks", async (t) => {

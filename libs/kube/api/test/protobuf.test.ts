@@ -12,7 +12,7 @@ import {
   watchFrame,
   watchFramePieces,
 } from "@triarch/api";
-import { base64Bytes, Base64Error, base64Text, type JsonObject } from "@triarch/apimachinery";
+import { base64Bytes, Base64Error, type JsonObject } from "@triarch/apimachinery";
 import { concatBytes, utf8 } from "@triarch/base";
 
 /** One field with a length, written by hand. */
@@ -206,7 +206,7 @@ t.test("a length past the end of the inner message is rejected even inside a lon
 });
 
 t.test("base64 as Go reads it", async (t) => {
-  for (const text of ["", "AA==", "AAE=", "AAEC", "/+8="]) t.equal(base64Text(base64Bytes(text)), text);
+  for (const text of ["", "AA==", "AAE=", "AAEC", "/+8="]) t.equal(base64Bytes(text).toBase64(), text);
   t.same([...base64Bytes("AA\nEC")], [0, 1, 2]);
   const rejected: readonly (readonly [string, number])[] = [
     ["Not_Valid!", 3],

@@ -11,7 +11,6 @@ import {
   typeSchema,
 } from "@triarch/api";
 import { contentHash } from "../src/schema/content-hash.ts";
-import { hex } from "@triarch/base";
 
 t.test("fields carry what patches, server-side apply and the wire need", async (t) => {
   const containers = fieldSchema("io.k8s.api.core.v1.PodSpec").get("containers");
@@ -99,7 +98,7 @@ t.test("events have one storage and two versions", async (t) => {
 });
 
 t.test("the content hash is FNV-1a", async (t) => {
-  t.equal(hex(contentHash("")), "cbf29ce484222325");
-  t.equal(hex(contentHash("a")), "af63dc4c8601ec8c");
-  t.equal(hex(contentHash("foobar")), "85944171f73967e8");
+  t.equal(contentHash("").toHex(), "cbf29ce484222325");
+  t.equal(contentHash("a").toHex(), "af63dc4c8601ec8c");
+  t.equal(contentHash("foobar").toHex(), "85944171f73967e8");
 });

@@ -52,7 +52,8 @@ export interface AdmissionPluginChoice {
 export function admissionChoiceProblem({
   enable = [],
   disable = [],
-}: AdmissionPluginChoice): { readonly list: "enable" | "disable"; readonly message: string } | undefined {
+}: AdmissionPluginChoice):
+  { readonly list: "enable" | "disable"; readonly plugin: string; readonly message: string } | undefined {
   for (const [list, given] of [
     ["enable", enable],
     ["disable", disable],
@@ -60,12 +61,19 @@ export function admissionChoiceProblem({
     const unknown = given.find((name) => !Object.hasOwn(pluginDefaults, name));
     if (unknown === undefined) continue;
     const choices = names.filter((name) => pluginDefaults[name] === (list === "enable" ? "off" : "on"));
-    return { list, message: `names ${unknown}, which is not implemented; choose from ${choices.join(", ")}` };
+    return {
+      list,
+      plugin: unknown,
+      message: `names ${unknown}, which is not implemented; choose from ${choices.join(", ")}`,
+    };
   }
   const required = names.find((name) => pluginDefaults[name] === "required" && disable.includes(name));
-  if (required !== undefined) return { list: "disable", message: `names ${required}, which cannot be disabled` };
+  if (required !== undefined)
+    return { list: "disable", plugin: required, message: `names ${required}, which cannot be disabled` };
   const both = disable.find((name) => enable.includes(name));
-  return both === undefined ? undefined : { list: "disable", message: `names ${both}, which is also enabled` };
+  return both === undefined
+    ? undefined
+    : { list: "disable", plugin: both, message: `names ${both}, which is also enabled` };
 }
 
 /** The plugins that run with a valid choice. */

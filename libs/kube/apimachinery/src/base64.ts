@@ -1,5 +1,5 @@
-// Base64 as in Go's `encoding/base64`: standard alphabet, required padding, and ignored line breaks. Errors report the
-// same offset as Go. `atob` accepts more input and reports no offset.
+// Decodes Base64 as Go's `encoding/base64` does: standard alphabet, required padding, and ignored line breaks. Errors
+// report the same offset as Go. `Uint8Array.fromBase64` accepts more input and reports no offset.
 
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const padding = 0x3d;
@@ -14,23 +14,6 @@ export class Base64Error extends Error {
   constructor(offset: number) {
     super(`illegal base64 data at input byte ${offset}`);
   }
-}
-
-export function base64Text(bytes: Uint8Array): string {
-  let text = "";
-  const whole = bytes.length - (bytes.length % 3);
-  for (let i = 0; i < whole; i += 3) {
-    const group = ((bytes[i] as number) << 16) | ((bytes[i + 1] as number) << 8) | (bytes[i + 2] as number);
-    text += letter(group >> 18) + letter(group >> 12) + letter(group >> 6) + letter(group);
-  }
-  if (bytes.length - whole === 1) {
-    const group = (bytes[whole] as number) << 16;
-    text += `${letter(group >> 18)}${letter(group >> 12)}==`;
-  } else if (bytes.length - whole === 2) {
-    const group = ((bytes[whole] as number) << 16) | ((bytes[whole + 1] as number) << 8);
-    text += `${letter(group >> 18)}${letter(group >> 12)}${letter(group >> 6)}=`;
-  }
-  return text;
 }
 
 /** @throws Base64Error */
@@ -80,8 +63,4 @@ function skipLineBreaks(text: string, start: number): number {
   let at = start;
   while (text.charCodeAt(at) === lineFeed || text.charCodeAt(at) === carriageReturn) at += 1;
   return at;
-}
-
-function letter(sixBits: number): string {
-  return alphabet[sixBits & 0x3f] as string;
 }

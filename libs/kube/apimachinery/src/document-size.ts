@@ -10,9 +10,24 @@ export const documentValuesMax = 100_000;
 const raisedWorkFactor = 32;
 let workFactor = 1;
 
-/** A limit on the work for one document, as it applies on this thread. Exceeding one must give 413. */
-export function workLimit(base: number): number {
-  return base * workFactor;
+/**
+ * A limit on the work for one document, as it applies on this thread. Exceeding one must give 413.
+ *
+ * @param sharedMax the limit on a thread that also serves other requests, if `base` would hold it for too long
+ */
+export function workLimit(base: number, sharedMax = base): number {
+  return workFactor > 1 ? base * workFactor : sharedMax;
+}
+
+/** For a program that judges a document as an API server would, and has no other requests to serve. */
+export function withRaisedWorkLimits<T>(work: () => T): T {
+  const outer = workFactor;
+  workFactor = raisedWorkFactor;
+  try {
+    return work();
+  } finally {
+    workFactor = outer;
+  }
 }
 
 /** For a thread that serves only large documents. */

@@ -1,4 +1,4 @@
-// triarch's extension of /readyz: with this query parameter, a ready master streams a byte at a fixed period, and ends the
+// triarch's extension of /readyz: with this query parameter, a ready server streams a byte at a fixed period, and ends the
 // stream when it stops being ready. Any other server ignores the parameter and responds with plain text.
 export const heartbeatsParameter = "heartbeats";
 export const heartbeatsContentType = "application/vnd.triarch.heartbeats";

@@ -1,9 +1,9 @@
-export { Base64Error, base64Bytes, base64Text } from "./base64.ts";
+export { Base64Error, base64Bytes } from "./base64.ts";
 export { decodePem, encodePem, type PemBlock } from "./pem.ts";
 export * from "./document-size.ts";
+export * from "./selectors/stored-selectors.ts";
 export * from "./exact-json.ts";
 export * from "./generated/types.generated.ts";
-export type { NodeAllocatableResourceMapping } from "./removed-types.ts";
 export { heldNamespaceLabel, heldNamespaceMessage } from "./held-namespace.ts";
 export * from "./json.ts";
 export * from "./json-depth.ts";
@@ -34,6 +34,7 @@ export {
 } from "./meta/mutable.ts";
 export * from "./meta/names.ts";
 export * from "./meta/object-meta.ts";
+export { isReady } from "./meta/readiness.ts";
 export { memoized } from "./meta/memoized.ts";
 export * from "./meta/shortened.ts";
 export * from "./meta/status.ts";
@@ -56,18 +57,11 @@ export {
 } from "./net/addresses.ts";
 export { readGoUrl } from "./net/go-url.ts";
 export * from "./quantity/quantity.ts";
-export {
-  parseFieldRequirements,
-  parseFieldSelector,
-  type FieldMatcher,
-  type FieldRequirement,
-} from "./selectors/field-selector.ts";
+export { parseFieldRequirements, parseFieldSelector } from "./selectors/field-selector.ts";
 export {
   SelectorError,
-  everything,
   labelMapMatcher,
   labelSelectorMatcher,
-  nothing,
   parseLabelSelector,
   type LabelMatcher,
   type LabelOperator,
@@ -83,10 +77,12 @@ export {
   kubeletStatedFields,
 } from "./kubelet/config-fields.ts";
 export { fieldSupport } from "./kubelet/field-support.ts";
+export { discoveredClassLabel } from "./kubelet/runtime-classes.ts";
 export { unsupportedFields, unsupportedFieldsTable } from "./kubelet/unsupported-fields.ts";
 export * from "./pods/requests.ts";
 export * from "./pods/tolerations.ts";
 export { parseAddressPool, type AddressSpan } from "./net/address-pool.ts";
+export { componentPorts, isPort } from "./net/ports.ts";
 export { parsePortRange, type PortRange } from "./net/port-range.ts";
 export * from "./volumes/attachment.ts";
 export * from "./volumes/claim-names.ts";
@@ -94,19 +90,9 @@ export * from "./volumes/matching.ts";
 export * from "./volumes/local-path.ts";
 export * from "./volumes/volume-folder.ts";
 export * from "./volumes/volume-directory.ts";
-export { subdomainName } from "./compat/names.ts";
 export { lastChangeTriggerTime } from "./endpoint-annotations.ts";
 export * from "./admission-plugins.ts";
 
-// Former names, kept because they were released.
-export {
-  /** @deprecated Use `memoized`. */
-  memoized as remembered,
-} from "./meta/memoized.ts";
-export {
-  /** @deprecated Use `withTypedCache`. */
-  withTypedCache as judging,
-} from "./meta/mutable.ts";
 export { catchUpParameter, caughtUpAnnotation } from "./catch-up.ts";
 export { heartbeatPeriodMs, heartbeatsContentType, heartbeatsParameter } from "./heartbeats.ts";
 export { imageProblemsAnnotation } from "./image-problems.ts";
@@ -122,15 +108,23 @@ export {
   type WireGuardRecord,
 } from "./net/host-place.ts";
 export { cloudTaintKey, hostAddresses, providedIpAnnotation } from "./net/node-addresses.ts";
-export { networkNotReadyMessage } from "./node-readiness.ts";
-export {
-  clearedCondition,
-  guardLeaseName,
-  guardNamespace,
-  guardPort,
-  holderLeasePrefix,
-  rosterName,
-} from "./node-guard.ts";
+export { lacksOnlyNetwork, networkNotReadyMessage } from "./node-readiness.ts";
+export { clearedCondition, guardLeaseName, guardNamespace, holderLeasePrefix, rosterName } from "./node-guard.ts";
 export * from "./net/load-balancer-limits.ts";
 export * from "./net/load-balancers.ts";
 export * from "./net/nginx-annotations.ts";
+export {
+  isFileSetting,
+  isListSetting,
+  setting,
+  settingList,
+  settingNames,
+  settingsOf,
+  settingTable,
+  type Setting,
+  type SettingName,
+  type Settings,
+  type SettingType,
+} from "./settings/settings.ts";
+export { clusterNetworks, splitPair, typedSettings } from "./settings/typed-settings.ts";
+export { sectionKeys, settingsOfComponent, type ConfigSection, type SectionRows } from "./settings/components.ts";

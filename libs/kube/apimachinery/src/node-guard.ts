@@ -3,8 +3,6 @@
 export const guardNamespace = "kube-system";
 /** The ConfigMap that lists the running guards. */
 export const rosterName = "triarch-witnesses";
-/** On every node with an address of its own. */
-export const guardPort = 10_261;
 /** On every pod that must not run twice: "True" once no predecessor can be writing on a node that does not respond. */
 export const clearedCondition = "triarch.dev/Cleared";
 /** Of the Leases that record which machine holds which pods. */

@@ -1,5 +1,5 @@
 // PEM as Go's `encoding/pem` reads and writes it. Text between blocks, and blocks that are malformed, are skipped.
-import { Base64Error, base64Bytes, base64Text } from "./base64.ts";
+import { Base64Error, base64Bytes } from "./base64.ts";
 
 export interface PemBlock {
   /** `CERTIFICATE`, `CERTIFICATE REQUEST`, … */
@@ -32,7 +32,7 @@ export function decodePem(text: string): readonly PemBlock[] {
 
 /** One block without headers, with a final line break. */
 export function encodePem(label: string, bytes: Uint8Array): string {
-  const lines = base64Text(bytes).match(/.{1,64}/g) ?? [];
+  const lines = bytes.toBase64().match(/.{1,64}/g) ?? [];
   return [`${begin}${label}${dashes}`, ...lines, `${end}${label}${dashes}`, ""].join("\n");
 }
 

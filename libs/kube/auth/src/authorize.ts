@@ -3,7 +3,7 @@ import { groupRules, roleOfGroupRule, userRules } from "./builtin-rules.ts";
 import { allowsHolderRelease, allowsSystemSecret } from "./cluster-controllers.ts";
 import { nodeAllows, type NodeGraph } from "./node-authorizer.ts";
 import { ruleAllows, type PolicyRule, type RequestAttributes } from "./policy-rule.ts";
-import { mastersGroup, nodeNameOf, type UserInfo } from "./user.ts";
+import { administratorsGroup, nodeNameOf, type UserInfo } from "./user.ts";
 
 export interface Authorizer {
   /** Cost: the number of rules of the user and its groups. */
@@ -31,7 +31,7 @@ export function createAuthorizer(options: AuthorizerOptions = {}): Authorizer {
   return {
     rulesFor: (user, namespace) =>
       eachOnce([
-        ...(user.groups.includes(mastersGroup) ? everything : []),
+        ...(user.groups.includes(administratorsGroup) ? everything : []),
         ...(userRules.get(user.name) ?? []),
         ...user.groups.flatMap((group) => groupRules.get(group) ?? []),
         ...(options.rulesFor?.(user, namespace) ?? []),
@@ -50,7 +50,7 @@ export function createAuthorizer(options: AuthorizerOptions = {}): Authorizer {
 
 /** Whether `system:masters` or the Node authorizer allows the request, regardless of roles. */
 export function isUnruled(user: UserInfo, attributes: RequestAttributes, graph?: NodeGraph): boolean {
-  if (user.groups.includes(mastersGroup)) return true;
+  if (user.groups.includes(administratorsGroup)) return true;
   const nodeName = nodeNameOf(user);
   return nodeName !== undefined && nodeAllows(nodeName, attributes, graph);
 }

@@ -7,12 +7,12 @@ import { authenticatedGroup, serviceAccountsGroup, unauthenticatedGroup } from "
 const read = ["get", "list", "watch"];
 const write = ["create", "update", "patch", "delete"];
 
-/** Clients discover the masters in this EndpointSlice. */
-const findMasters: PolicyRule = { verbs: read, apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"] };
+/** Clients discover the servers in this EndpointSlice. */
+const findServers: PolicyRule = { verbs: read, apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"] };
 
 const everyComponent: readonly PolicyRule[] = [
   { verbs: ["create", "patch", "update"], apiGroups: ["", "events.k8s.io"], resources: ["events"] },
-  findMasters,
+  findServers,
 ];
 
 const scheduler: readonly PolicyRule[] = [
@@ -54,8 +54,8 @@ const scheduler: readonly PolicyRule[] = [
 ];
 
 /**
- * Enough for every controller, because they share this identity without --use-service-account-credentials and in 0.2.0,
- * which runs beside newer masters during an upgrade. It may issue a token for any account in any case.
+ * Enough for every controller, because they share this identity without --use-service-account-credentials.
+ * It may issue a token for any account in any case.
  */
 const controllerManager: readonly PolicyRule[] = [
   ...everyComponent,
@@ -114,8 +114,10 @@ const kubeProxy: readonly PolicyRule[] = [
 /** The rules of every kubelet. Rules that depend on the node are in `node-authorizer.ts`. */
 export const nodeRules: readonly PolicyRule[] = [
   ...everyComponent,
-  // A node routes to the other nodes' pod networks, and reclaims local volumes that no pod uses any more.
-  { verbs: read, apiGroups: [""], resources: ["services", "nodes", "persistentvolumes"] },
+  // A node routes to the other nodes' pod networks.
+  { verbs: read, apiGroups: [""], resources: ["services", "nodes"] },
+  // It reclaims local volumes that no pod uses any more. The API server serves it only an outline of each.
+  { verbs: ["list", "watch"], apiGroups: [""], resources: ["persistentvolumes"] },
   { verbs: ["get"], apiGroups: [""], resources: ["endpoints"] },
   { verbs: [...read, "create"], apiGroups: ["certificates.k8s.io"], resources: ["certificatesigningrequests"] },
   { verbs: read, apiGroups: ["certificates.k8s.io"], resources: ["clustertrustbundles"] },
@@ -142,7 +144,7 @@ export const userRules: ReadonlyMap<string, readonly PolicyRule[]> = new Map([
   ["system:kube-scheduler", scheduler],
   ["system:kube-controller-manager", controllerManager],
   ["system:kube-proxy", kubeProxy],
-  ["system:triarch-balancer", [findMasters]],
+  ["system:triarch-balancer", [findServers]],
   [
     "kube-apiserver-kubelet-client",
     [{ verbs: ["*"], apiGroups: [""], resources: ["nodes/proxy", "nodes/log", "nodes/stats", "nodes/metrics"] }],

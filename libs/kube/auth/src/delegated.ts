@@ -1,9 +1,9 @@
 // Authentication and authorization for a server other than the API server, through TokenReview and SubjectAccessReview.
 import { createHash } from "node:crypto";
-import type { Clock } from "@triarch/base";
+import { BoundedMap, type Clock } from "@triarch/base";
 import { createAuthenticator, type Credentials, invalidTokenText } from "./authenticate.ts";
 import type { RequestAttributes } from "./policy-rule.ts";
-import { mastersGroup, type UserInfo } from "./user.ts";
+import { administratorsGroup, type UserInfo } from "./user.ts";
 
 /** How a server reaches the API server. */
 export interface DelegatedAuthOptions {
@@ -52,7 +52,7 @@ export function delegatedAuth(options: DelegatedAuthOptions): DelegatedAuth {
     const authentication = await authenticator.authenticate(credentials);
     if (authentication.kind !== "authenticated") return { allowed: false, code: 401, message: "Unauthorized" };
     const { user } = authentication;
-    if (user.groups.includes(mastersGroup)) return { allowed: true, user };
+    if (user.groups.includes(administratorsGroup)) return { allowed: true, user };
     const { allowed } = await review("authorization.k8s.io/v1", "SubjectAccessReview", accessSpec(user, attributes));
     if (allowed === true) return { allowed, user };
     const target =
@@ -114,7 +114,7 @@ function accessSpec({ name: user, uid, groups, extra }: UserInfo, attributes: Re
 }
 
 function cachedReviews({ post, clock }: DelegatedAuthOptions) {
-  const cache = new Map<string, { readonly status: ReviewStatus; readonly atMs: number }>();
+  const cache = new BoundedMap<string, { readonly status: ReviewStatus; readonly atMs: number }>(cachedReviewsMax);
   return async (apiVersion: string, kind: string, spec: object): Promise<ReviewStatus> => {
     const key = createHash("sha256").update(JSON.stringify(spec)).digest("base64");
     const cached = cache.get(key);
@@ -128,9 +128,7 @@ function cachedReviews({ post, clock }: DelegatedAuthOptions) {
       throw error;
     }
     const { status = {} } = response as { readonly status?: ReviewStatus };
-    cache.delete(key);
-    if (cache.size >= cachedReviewsMax) cache.delete(cache.keys().next().value ?? "");
-    cache.set(key, { status, atMs: clock.monotonicMs() });
+    cache.setNewest(key, { status, atMs: clock.monotonicMs() });
     return status;
   };
 }

@@ -23,6 +23,8 @@ export interface HostRecord {
   readonly tokenId?: string | undefined;
   /** Certificates have been signed for it. */
   readonly certified?: true | undefined;
+  /** Its Node waited for a host before the join, as after a move. Absent once the join is confirmed. */
+  readonly adoptsNode?: true | undefined;
   /** Another host had this name before. */
   readonly replaced?: true | undefined;
   /**
@@ -90,23 +92,16 @@ export function hostOfCertificate(subject: CertificateSubject): CertificateHost 
 }
 
 /**
- * Whether the certificate was issued by a join whose record is gone, as after a restore that knew no later state.
+ * Whether the certificate belongs to a removed host, to an earlier host of the record's name, or to a join whose record
+ * is gone, as after a restore that knew no later state. A Node of that name is no evidence: it may be another host's.
  * Servers and kubelets that did not join through triarch have no unit, and need no record.
- */
-export function isUnregistered(host: CertificateHost, record: HostRecord | undefined): boolean {
-  return record === undefined && host.unit !== undefined;
-}
-
-/**
- * Whether the certificate belongs to a removed host, to an earlier host of the record's name, or to an unregistered
- * host without a Node. Releases up to 0.5.0 let such a host register one, and it keeps working until that is deleted.
  */
 export function isCertificateRevoked(
   host: CertificateHost,
   record: HostRecord | undefined,
   nodeUid: string | undefined,
 ): boolean {
-  if (record === undefined) return isUnregistered(host, record) && nodeUid === undefined;
+  if (record === undefined) return host.unit !== undefined;
   if (isHostRemoved(record, nodeUid)) return true;
   if (host.unit !== undefined) return host.unit !== hostUnit(record);
   return record.role === "agent" && record.replaced === true;

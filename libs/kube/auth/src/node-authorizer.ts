@@ -21,6 +21,7 @@ const relatedVerbs = new Map([
   ["/secrets/", read],
   ["/configmaps/", read],
   ["/pods/", read],
+  ["/persistentvolumes/", ["get"]],
   ["/persistentvolumeclaims/", ["get"]],
   ["/persistentvolumeclaims/status", ["get", ...update]],
   ["/serviceaccounts/", ["get"]],

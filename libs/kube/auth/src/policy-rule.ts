@@ -53,6 +53,6 @@ function resourceMatches(ruled: string, resource: string, subresource: string): 
   return ruled === `${resource}/${subresource}` || ruled === `*/${subresource}`;
 }
 
-function pathMatches(ruled: string, path: string): boolean {
+export function pathMatches(ruled: string, path: string): boolean {
   return ruled.endsWith("*") ? path.startsWith(ruled.slice(0, -1)) : ruled === path;
 }

@@ -1,4 +1,4 @@
-// Service account tokens are JWTs signed with the cluster's key. All masters share the key, so each accepts the tokens
+// Service account tokens are JWTs signed with the cluster's key. All servers share the key, so each accepts the tokens
 // that the others issue. A token is valid until it expires or until its account or bound object is deleted.
 import { hash } from "node:crypto";
 import type { Clock } from "@triarch/base";
@@ -74,7 +74,7 @@ export interface ServiceAccountTokens extends TokenVerifier {
   jwks(): Promise<object>;
 }
 
-/** The allowed clock skew between masters. A token also outlives its bound object by this long. */
+/** The allowed clock skew between servers. A token also outlives its bound object by this long. */
 const leewaySeconds = 60;
 /** The size of the cache of verified tokens. When it is full, the oldest entry is evicted. */
 const verifiedTokensMax = 4_096;

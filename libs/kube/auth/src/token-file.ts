@@ -2,7 +2,7 @@
 import type { StaticToken } from "./authenticate.ts";
 
 /** The maximum number of tokens. A file with more is rejected. */
-export const staticTokensMax = 10_000;
+const staticTokensMax = 10_000;
 
 /** Parses a static token file. @throws Error naming the invalid line */
 export function parseTokenFile(text: string, fileName: string): StaticToken[] {

@@ -12,7 +12,7 @@ const anonymousName = "system:anonymous";
 export const authenticatedGroup = "system:authenticated";
 export const unauthenticatedGroup = "system:unauthenticated";
 /** Members may do everything. No rule can revoke that, so a cluster can always be repaired. */
-export const mastersGroup = "system:masters";
+export const administratorsGroup = "system:masters";
 export const nodesGroup = "system:nodes";
 export const serviceAccountsGroup = "system:serviceaccounts";
 const nodeUserPrefix = "system:node:";

@@ -9,7 +9,7 @@ import {
   ruleAllows,
   type RequestAttributes,
   type UserInfo,
-} from "../src/internal.ts";
+} from "../src/index.ts";
 
 const user = (name: string, ...groups: string[]): UserInfo => ({ name, uid: "", groups });
 const on = (

@@ -1,5 +1,5 @@
 import t from "tap";
-import { clusterControllers, createAuthorizer } from "../src/internal.ts";
+import { clusterControllers, createAuthorizer } from "../src/index.ts";
 
 /** The controllers that may do it. */
 function allowed(verb: string, resource: string, namespace: string, name: string, apiGroup = "") {

@@ -1,6 +1,6 @@
 import t from "tap";
-import { delegatedAuth, kubeletAttributes } from "@triarch/auth/internal";
-import { FakeClock } from "@triarch/time";
+import { delegatedAuth, kubeletAttributes } from "@triarch/auth";
+import { FakeClock } from "@triarch/test-support";
 
 const attributes = (path: string) => kubeletAttributes({ nodeName: "n1", method: "GET", path });
 const metrics = attributes("/metrics/resource");

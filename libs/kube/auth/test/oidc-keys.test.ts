@@ -2,8 +2,8 @@
 import { generateKeyPairSync } from "node:crypto";
 import { SignJWT } from "jose";
 import t from "tap";
-import { FakeClock } from "@triarch/time";
-import { oidcVerifier } from "../src/internal.ts";
+import { FakeClock } from "@triarch/test-support";
+import { oidcVerifier } from "../src/index.ts";
 
 const issuerUrl = "https://issuer.example";
 

@@ -1,8 +1,8 @@
 import { generateKeyPairSync } from "node:crypto";
 import t from "tap";
-import { createSigningKey } from "@triarch/pki/internal";
-import { FakeClock } from "@triarch/time";
-import { type BoundObject, serviceAccountTokens, type TokenClaims } from "../src/internal.ts";
+import { createSigningKey } from "@triarch/pki";
+import { FakeClock } from "@triarch/test-support";
+import { type BoundObject, serviceAccountTokens, type TokenClaims } from "../src/index.ts";
 
 const issuer = "https://issuer.example";
 const robot: BoundObject = { name: "robot", uid: "u1" };

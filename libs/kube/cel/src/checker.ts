@@ -3,8 +3,10 @@
 import { lookupTable } from "@triarch/base";
 import { qualifiedName } from "./parser.ts";
 import { FoundTypes } from "./found-types.ts";
+import { Locals } from "./locals.ts";
 import type { CelProblem } from "./problems.ts";
 import { type Overload, overloadsOf } from "./signatures.ts";
+import { step, StepsError } from "./steps.ts";
 import type { Expression, Loop } from "./syntax.ts";
 import {
   type CelType,
@@ -64,10 +66,24 @@ const containerTypes: Readonly<Record<string, CelType | undefined>> = lookupTabl
 });
 const literalTypes = { null: "null_type" } as const;
 
-/** Type-checks an expression. Cost: O(size × overloads of the functions that it calls). */
+/** The parser limits each kind of nesting, but they add up, and every pass over the tree is recursive. */
+const treeDepthMax = 1_000;
+/** What a node costs in all passes, compared with visiting a type. `optMap` repeats the nodes of its receiver. */
+const stepsPerNode = 20;
+const charactersPerStep = 8;
+
+/** Type-checks an expression. It counts its steps, which can double with each call. @throws StepsError */
 export function checkCel(expression: Expression, scope: CelScope): Checked {
   const checker = new Checker(scope);
   return checker.checked(expression);
+}
+
+/** Each selection of a chain walks the chain again. */
+function countedName(expression: Expression): string | undefined {
+  for (let part = expression; part.kind === "select"; part = part.operand) step();
+  const name = qualifiedName(expression);
+  step((name?.length ?? 0) / charactersPerStep);
+  return name;
 }
 
 class Checker {
@@ -79,17 +95,20 @@ class Checker {
   readonly #names = new Set<string>();
   readonly #problems: CelProblem[] = [];
   readonly #found = new FoundTypes();
-  #locals: ReadonlyMap<string, CelType> = new Map();
+  readonly #locals = new Locals<CelType>();
+  #depth = 0;
 
   constructor(scope: CelScope) {
     this.#scope = scope;
   }
 
   checked(expression: Expression): Checked {
-    const type = this.#check(expression);
-    const typeOf = (node: Expression): CelType => this.#found.resolved(this.#types.get(node) ?? dyn, dyn);
+    this.#check(expression);
+    const types = this.#types;
+    for (const [node, type] of types) types.set(node, this.#found.resolved(type, dyn));
+    const typeOf = (node: Expression): CelType => types.get(node) ?? dyn;
     return {
-      type: this.#found.resolved(type, dyn),
+      type: typeOf(expression),
       typeOf,
       overloads: this.#overloads,
       inNamespace: this.#inNamespace,
@@ -100,7 +119,10 @@ class Checker {
   }
 
   #check(expression: Expression): CelType {
+    if (++this.#depth > treeDepthMax) throw new StepsError("the expression is nested too deeply");
+    step(stepsPerNode);
     const type = this.#typeOf(expression);
+    this.#depth--;
     this.#types.set(expression, type);
     return type;
   }
@@ -108,13 +130,14 @@ class Checker {
   #typeOf(expression: Expression): CelType {
     switch (expression.kind) {
       case "literal": {
-        const { type } = expression.literal;
-        return simple(type === "null" ? literalTypes.null : type);
+        const { literal } = expression;
+        if (literal.type === "string") step(literal.value.length / charactersPerStep);
+        return simple(literal.type === "null" ? literalTypes.null : literal.type);
       }
       case "name":
         return this.#named(expression.name) ?? this.#undeclared(expression.at, expression.name);
       case "select": {
-        const name = qualifiedName(expression);
+        const name = countedName(expression);
         const known = this.#named(name);
         if (known !== undefined && name !== undefined) {
           this.#wholeNames.set(expression, name);
@@ -202,7 +225,7 @@ class Checker {
       if (overloads.length === 0) return this.#undeclared(at, name);
       return this.#chosen(call, { overloads, isMethod: false, argTypes });
     }
-    const full = `${qualifiedName(target) ?? "?"}.${name}`;
+    const full = `${countedName(target) ?? "?"}.${name}`;
     const inNamespace = overloadsOf(full, withPatches);
     if (inNamespace.length > 0) {
       this.#inNamespace.set(call, full);
@@ -280,14 +303,12 @@ class Checker {
   #loop(loop: Loop): CelType {
     const range = this.#found.resolved(this.#check(loop.range));
     const state = this.#check(loop.initial);
-    const outer = this.#locals;
-    const withState = new Map([...outer, [loop.state, state] as const]);
-    this.#locals = new Map([...withState, ...this.#loopVariables(loop, range)]);
-    this.#mustFit(loop.condition, this.#check(loop.condition), simple("bool"));
-    this.#mustFit(loop.step, this.#check(loop.step), state);
-    this.#locals = withState;
-    const result = this.#check(loop.result);
-    this.#locals = outer;
+    const withState = [[loop.state, state] as const];
+    this.#locals.with([...withState, ...this.#loopVariables(loop, range)], () => {
+      this.#mustFit(loop.condition, this.#check(loop.condition), simple("bool"));
+      this.#mustFit(loop.step, this.#check(loop.step), state);
+    });
+    const result = this.#locals.with(withState, () => this.#check(loop.result));
     return this.#found.resolved(result);
   }
 
@@ -338,6 +359,7 @@ class Checker {
   }
 
   #wrong(at: number, text: string): void {
+    step(stepsPerNode + text.length / charactersPerStep);
     this.#problems.push({ at, text });
   }
 }

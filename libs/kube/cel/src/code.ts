@@ -1,12 +1,14 @@
 // Compiles an expression to nested closures, so that it is analyzed once and not for each item of a loop.
+// Every node counts its steps before it runs, since literals, conditions and errors are free in CEL's cost.
 // Source: cel-spec, langdef.md, "Evaluation". The error messages match cel-go.
 import { assert } from "@triarch/base";
+import { callStepsOf } from "./call-steps.ts";
 import type { CelProgram } from "./compile.ts";
 import { functionOf } from "./functions.ts";
 import { insertInto, optionalItem } from "./operators.ts";
 import { type Code, type Frame, pay, type Run } from "./run.ts";
 import { runCostOf } from "./run-costs.ts";
-import { stepsLeft } from "./steps.ts";
+import { step, stepsLeft } from "./steps.ts";
 import { type Expression, hiddenState, type Literal, type Loop } from "./syntax.ts";
 import {
   type CelError,
@@ -32,6 +34,8 @@ export const stepsPerUnit = 10;
 const listCost = 10;
 const mapCost = 30;
 const messageCost = 40;
+/** How many enclosing scopes a variable's lookup passes in the time of a step. */
+const framesPerStep = 16;
 
 /** Compiles a program to a closure. Cost: O(expression) */
 export function codeOf(program: CelProgram): Code {
@@ -79,8 +83,9 @@ class Coder {
     const whole = this.#program.checked.wholeNames.get(expression);
     if (whole !== undefined) return named(whole, undefined);
     const of = this.code(operand, names);
-    const missing = failed(`no such key: ${field}`);
+    const missing = failed(`no such key: ${field}`, "noSuchKey");
     return (run, frame) => {
+      step();
       const value = of(run, frame);
       if (isError(value)) return value;
       if (!isTest) pay(run, 1);
@@ -104,6 +109,7 @@ class Coder {
       case "_?_:_": {
         const [condition, then, otherwise] = args as [Code, Code, Code];
         return (run, frame) => {
+          step();
           const value = condition(run, frame);
           if (typeof value !== "boolean") return isError(value) ? value : noOverload;
           return value ? then(run, frame) : otherwise(run, frame);
@@ -120,6 +126,7 @@ class Coder {
       case "_?._": {
         const [of, field] = args as [Code, Code];
         return (run, frame) => {
+          step(2);
           const operand = of(run, frame);
           pay(run, 1);
           return isError(operand) ? operand : optionalItem(operand, field(run, frame));
@@ -138,7 +145,12 @@ class Coder {
     const all = isMethod && call.target !== undefined ? [this.code(call.target, names), ...args] : args;
     const appended = appending(call, all);
     if (appended !== undefined) return appended;
-    const [apply, costOf] = [functionOf(name), runCostOf(name)];
+    const [apply, costOf, stepsOf] = [functionOf(name), runCostOf(name), callStepsOf(name)];
+    /** Returns the steps that are left for the call's own walks. */
+    const started = (first: CelValue, second: CelValue): number => {
+      step(stepsOf(first, second));
+      return stepsLeft();
+    };
     const paid = (run: Run, before: number, first: CelValue, second: CelValue, value: CelValue): CelValue => {
       const walked = Math.floor((before - stepsLeft()) / stepsPerUnit);
       pay(run, Math.max(costOf(first, second, value), walked));
@@ -147,27 +159,31 @@ class Coder {
     const [left, right] = all;
     if (left !== undefined && right !== undefined && all.length === 2) {
       return (run, frame) => {
+        step();
         const first = left(run, frame);
         if (isError(first)) return first;
         const second = right(run, frame);
         if (isError(second)) return second;
-        return paid(run, stepsLeft(), first, second, apply(first, second));
+        return paid(run, started(first, second), first, second, apply(first, second));
       };
     }
     return (run, frame) => {
+      step(1 + all.length);
       const values: CelValue[] = [];
       for (const argument of all) {
         const value = argument(run, frame);
         if (isError(value)) return value;
         values.push(value);
       }
-      return paid(run, stepsLeft(), values[0] ?? null, values[1] ?? null, apply(...values));
+      const [first = null, second = null] = values;
+      return paid(run, started(first, second), first, second, apply(...values));
     };
   }
 
   #list({ items, optional }: Of<"list">, names: Names | undefined): Code {
     const codes = this.#all(items, names);
     return (run, frame) => {
+      step(1 + codes.length);
       const values: CelValue[] = [];
       for (const [i, code] of codes.entries()) {
         const value = code(run, frame);
@@ -202,9 +218,10 @@ class Coder {
     const ofState: Names = { name: loop.state, outer: names };
     const ofIndex: Names = loop.index === undefined ? ofState : { name: loop.index, outer: ofState };
     const ofItem: Names = { name: loop.item, outer: ofIndex };
-    const [condition, step] = [this.code(loop.condition, ofItem), this.code(loop.step, ofItem)];
+    const [condition, next] = [this.code(loop.condition, ofItem), this.code(loop.step, ofItem)];
     const result = this.code(loop.result, ofState);
     return (run, outer) => {
+      step(2);
       const whole = range(run, outer);
       if (isError(whole)) return whole;
       const items = isMap(whole) ? whole.keys() : whole;
@@ -213,6 +230,7 @@ class Coder {
       const index: Frame = loop.index === undefined ? state : { value: null, outer: state };
       const current: Frame = { value: null, outer: index };
       for (let i = 0; i < items.length; i++) {
+        step();
         const item = items[i] as CelValue;
         current.value = item;
         if (index !== state) {
@@ -220,7 +238,7 @@ class Coder {
           if (isMap(whole)) current.value = whole.get(item) ?? null;
         }
         if (condition(run, current) === false) break;
-        state.value = step(run, current);
+        state.value = next(run, current);
       }
       return result(run, state);
     };
@@ -236,6 +254,7 @@ function named(name: string, names: Names | undefined): Code {
   const plain = withoutDot(name);
   const type: CelValue = { kind: "type", name: plain };
   return (run) => {
+    step();
     pay(run, 1);
     const value = run.variables(plain);
     return value === undefined ? type : value;
@@ -243,7 +262,9 @@ function named(name: string, names: Names | undefined): Code {
 }
 
 function local(depth: number): Code {
+  const steps = (1 + depth) / framesPerStep;
   return (run, innermost) => {
+    step(steps);
     pay(run, 1);
     let frame = innermost;
     for (let i = 0; i < depth; i++) frame = frame?.outer;
@@ -255,6 +276,7 @@ function local(depth: number): Code {
 /** `&&` and `||`. An operand equal to `decisive` determines the result, even if other operands are errors. */
 function junction(args: readonly Code[], decisive: boolean): Code {
   return (run, frame) => {
+    step();
     let wrong: CelError | undefined;
     for (const arg of args) {
       const value = arg(run, frame);
@@ -271,6 +293,7 @@ function appending({ name, args }: Of<"call">, [state, ...added]: readonly Code[
   if (state === undefined || first?.kind !== "name" || first.name !== hiddenState) return undefined;
   if (name !== "cel.@mapInsert" && name !== "_+_") return undefined;
   return (run, frame) => {
+    step(2);
     const whole = state(run, frame);
     if (isError(whole)) return whole;
     const values: CelValue[] = [];
@@ -298,6 +321,7 @@ interface EntryCode {
 
 function mapOf(entries: readonly EntryCode[], cost: number): Code {
   return (run, frame) => {
+    step(4 + entries.length);
     const map = new EntryMap();
     for (const { key, value, optional } of entries) {
       const wrong = put(map, key(run, frame), value(run, frame), optional);

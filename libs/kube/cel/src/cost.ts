@@ -13,8 +13,10 @@ import {
   type Size,
   standardCallCost,
 } from "./call-costs.ts";
+import { Locals } from "./locals.ts";
 import { type Expression, hiddenState, type Loop } from "./syntax.ts";
 import type { CelType } from "./types.ts";
+import { characterCount } from "./values.ts";
 
 /** Returns the size bounds of the value at a path: a variable, followed by fields, `@items`, `@keys` and `@values`. */
 export type SizeOfPath = (path: readonly string[]) => Size | undefined;
@@ -49,7 +51,7 @@ class Estimator {
   readonly #sizes = new Map<Expression, Size>();
   readonly #inner = new Map<Expression, Inner>();
   readonly #paths = new Map<Expression, readonly string[]>();
-  #locals: ReadonlyMap<string, Local> = new Map();
+  readonly #locals = new Locals<Local>();
 
   constructor(checked: Checked, sizeOfPath: SizeOfPath) {
     this.#checked = checked;
@@ -133,22 +135,19 @@ class Estimator {
   #loop(loop: Loop): number {
     const { range, initial, state, item, index } = loop;
     const before = plus(this.cost(range), this.cost(initial));
-    const outer = this.#locals;
-    const withState = new Map([...outer, [state, this.#local(initial)] as const]);
+    const withState = [[state, this.#local(initial)] as const];
     const kind = this.#innerOf(range)?.kind ?? (this.#checked.typeOf(range).kind === "list" ? "list" : "map");
     const path = this.#pathOf(range);
     const inner = this.#innerOf(range);
     const keys = { path: [...path, kind === "list" ? "@indices" : "@keys"], size: inner?.key, inner: undefined };
     const values = { path: [...path, kind === "list" ? "@items" : "@values"], size: inner?.value, inner: undefined };
     const single = kind === "list" ? values : keys;
-    this.#locals = new Map([
-      ...withState,
-      ...(index === undefined ? [[item, single] as const] : [[index, keys] as const, [item, values] as const]),
-    ]);
-    const perItem = plus(this.cost(loop.condition), this.cost(loop.step));
-    this.#locals = withState;
-    const after = this.cost(loop.result);
-    this.#locals = outer;
+    const variables =
+      index === undefined ? [[item, single] as const] : [[index, keys] as const, [item, values] as const];
+    const perItem = this.#locals.with([...withState, ...variables], () =>
+      plus(this.cost(loop.condition), this.cost(loop.step)),
+    );
+    const after = this.#locals.with(withState, () => this.cost(loop.result));
     const count = this.#sizeOf(range) ?? anySize;
     if (initial.kind === "literal") this.#keepSize(loop, this.#sizeOf(initial));
     else if (initial.kind === "list" || initial.kind === "map") {
@@ -162,12 +161,11 @@ class Estimator {
   /** Estimates `cel.bind` and `optMap`, which bind a value to a name. */
   #binding(loop: Loop): number {
     const before = plus(this.cost(loop.range), this.cost(loop.initial));
-    const outer = this.#locals;
-    this.#locals = new Map([...outer, [loop.state, this.#local(loop.initial)] as const]);
-    const cost = plus(before, this.cost(loop.result));
-    this.#copySizes(loop, loop.result);
-    this.#locals = outer;
-    return cost;
+    return this.#locals.with([[loop.state, this.#local(loop.initial)]], () => {
+      const cost = plus(before, this.cost(loop.result));
+      this.#copySizes(loop, loop.result);
+      return cost;
+    });
   }
 
   #local(value: Expression): Local {
@@ -253,7 +251,7 @@ function writtenSize(expression: Expression): Size | undefined {
   if (expression.kind === "map") return exactly(expression.entries.length);
   if (expression.kind !== "literal") return undefined;
   const { literal } = expression;
-  if (literal.type === "string") return exactly([...literal.value].length);
+  if (literal.type === "string") return exactly(characterCount(literal.value));
   return literal.type === "bytes" ? exactly(literal.value.length) : unitSize;
 }
 

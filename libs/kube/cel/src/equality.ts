@@ -1,10 +1,17 @@
 // Equality and ordering of values. Numbers compare across numeric types. Other values of different types are unequal.
 import { compareQuantities } from "@triarch/apimachinery";
-import { step } from "./steps.ts";
+import { charactersPerStep, step } from "./steps.ts";
 import { type CelValue, type CelVersion, isList, isMap, isTagged, kindOf } from "./values.ts";
+
+/** How many bytes or code units a loop compares in the time of a step. */
+const unitsPerStep = 10;
 
 export function equalValues(left: CelValue, right: CelValue): boolean {
   step();
+  if (typeof left === "string" && typeof right === "string") {
+    if (left.length === right.length) step(left.length / charactersPerStep);
+    return left === right;
+  }
   if (left === right) return true;
   const numbers = numbersOf(left, right);
   if (numbers !== undefined) return numbers[0] === numbers[1];
@@ -18,8 +25,8 @@ export function equalValues(left: CelValue, right: CelValue): boolean {
   if (isTagged(left, "optional") && isTagged(right, "optional")) {
     return left.value === right.value || sameAt(left.value, right.value);
   }
-  if (isTagged(left, "type") && isTagged(right, "type")) return left.name === right.name;
-  if (isTagged(left, "url") && isTagged(right, "url")) return left.text === right.text;
+  if (isTagged(left, "type") && isTagged(right, "type")) return equalValues(left.name, right.name);
+  if (isTagged(left, "url") && isTagged(right, "url")) return equalValues(left.text, right.text);
   if (isTagged(left, "format") && isTagged(right, "format")) return left.name === right.name;
   if ((isTagged(left, "ip") && isTagged(right, "ip")) || (isTagged(left, "cidr") && isTagged(right, "cidr"))) {
     return left.family === right.family && left.value === right.value && left.prefix === right.prefix;
@@ -51,6 +58,7 @@ function numberOf(value: CelValue): number | bigint | undefined {
  * comparable.
  */
 export function compareValues(left: CelValue, right: CelValue): number | undefined {
+  step();
   const numbers = numbersOf(left, right);
   if (numbers !== undefined) {
     if (numbers[0] < numbers[1]) return -1;
@@ -74,8 +82,9 @@ function sign(value: bigint): number {
 
 /** Compares by code point, as UTF-8 sorts. JavaScript's own order differs outside the Basic Multilingual Plane. */
 function compareTexts(left: string, right: string): number {
-  if (left === right) return 0;
   const length = Math.min(left.length, right.length);
+  step(length / unitsPerStep);
+  if (left === right) return 0;
   for (let i = 0; i < length; i++) {
     const [a, b] = [left.charCodeAt(i), right.charCodeAt(i)];
     if (a === b) continue;
@@ -88,6 +97,7 @@ function compareTexts(left: string, right: string): number {
 
 function compareBytes(left: Uint8Array, right: Uint8Array): number {
   const length = Math.min(left.length, right.length);
+  step(length / unitsPerStep);
   for (let i = 0; i < length; i++) {
     const difference = (left[i] ?? 0) - (right[i] ?? 0);
     if (difference !== 0) return difference;
@@ -103,6 +113,7 @@ function compareVersions(left: CelVersion, right: CelVersion): number {
   for (let i = 0; i < Math.max(left.pre.length, right.pre.length); i++) {
     const [a, b] = [left.pre[i], right.pre[i]];
     if (a === undefined || b === undefined) return a === undefined ? -1 : 1;
+    step(1 + a.length + b.length);
     if (a === b) continue;
     const isNumber = [a, b].map((part) => /^\d+$/.test(part));
     if (isNumber[0] !== isNumber[1]) return isNumber[0] === true ? -1 : 1;

@@ -1,12 +1,26 @@
 // Infers type variables during checking. For example, the item type of `[]` is unknown until an item is added.
 import type { Overload } from "./signatures.ts";
-import { type Bindings, type CelType, dyn, fitAll, isDynamic, parameter, resolved, sameType } from "./types.ts";
+import { step } from "./steps.ts";
+import { type Bindings, type CelType, dyn, fits, isDynamic, parameter, resolved, sameType } from "./types.ts";
+
+/** What a new type variable costs, compared with visiting a type. */
+const stepsPerVariable = 5;
 
 export class FoundTypes {
-  #bindings: Bindings = new Map();
+  readonly #bound = new Map<string, CelType | undefined>();
+  /** What the running unification has overwritten, so that a failure can restore it. */
+  readonly #trail: (readonly [name: string, type: CelType | undefined])[] = [];
+  readonly #bindings: Bindings = {
+    get: (name) => this.#bound.get(name),
+    set: (name, type) => {
+      this.#trail.push([name, this.#bound.get(name)]);
+      this.#bound.set(name, type);
+    },
+  };
   #freeCount = 0;
 
   newFree(): CelType {
+    step(stepsPerVariable);
     return parameter(`_var${this.#freeCount++}`);
   }
 
@@ -17,9 +31,7 @@ export class FoundTypes {
 
   /** Unifies two types, and records the bindings if that succeeds. */
   fit(left: CelType, right: CelType): boolean {
-    const found = fitAll(this.#bindings, [left], [right]);
-    if (found !== undefined) this.#bindings = found;
-    return found !== undefined;
+    return this.#fitAll([left], [right]);
   }
 
   /**
@@ -35,16 +47,24 @@ export class FoundTypes {
     let result: CelType | undefined;
     for (const overload of overloads) {
       if (overload.isMethod !== isMethod) continue;
-      const fresh: Bindings = new Map(overload.free.map((free) => [free, this.newFree()]));
-      const wanted = overload.args.map((arg) => resolved(fresh, arg));
-      const found = fitAll(this.#bindings, argTypes, wanted);
-      if (found === undefined) continue;
-      this.#bindings = found;
+      const fresh =
+        overload.free.length === 0 ? undefined : new Map(overload.free.map((free) => [free, this.newFree()]));
+      const wanted = fresh === undefined ? overload.args : overload.args.map((arg) => resolved(fresh, arg));
+      if (!this.#fitAll(argTypes, wanted)) continue;
       ids.push(overload.id);
-      const type = resolved(found, resolved(fresh, overload.result));
+      const type = fresh === undefined ? overload.result : this.resolved(resolved(fresh, overload.result));
       if (result === undefined) result = type;
       else if (!isDynamic(result) && !sameType(type, result)) result = dyn;
     }
     return { ids, result };
+  }
+
+  #fitAll(given: readonly CelType[], wanted: readonly CelType[]): boolean {
+    if (given.length !== wanted.length) return false;
+    const isFit = given.every((type, i) => fits(this.#bindings, type, wanted[i] as CelType));
+    for (let last = this.#trail.pop(); last !== undefined; last = this.#trail.pop()) {
+      if (!isFit) this.#bound.set(...last);
+    }
+    return isFit;
   }
 }

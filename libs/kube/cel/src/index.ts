@@ -6,7 +6,7 @@ export { celCost } from "./cost.ts";
 export { deviceCostMax, deviceScope, deviceVariables } from "./device.ts";
 export { evaluateCel, type Variables } from "./evaluate.ts";
 export { fromJson, toJson } from "./json.ts";
-export { escapedName, isCelIdentifier } from "./names.ts";
+export { escapedName, isCelIdentifier, unescapedName } from "./names.ts";
 export { matchesPattern, patternProblem } from "./patterns.ts";
 export { libraryType } from "./signatures.ts";
 export { StepsError, countSteps, step } from "./steps.ts";
@@ -25,3 +25,4 @@ export {
   typeText,
 } from "./types.ts";
 export { characterCount, failed, isError, type CelMap, type CelReceiver, type CelValue } from "./values.ts";
+export type { CelError } from "./values.ts";

@@ -2,7 +2,6 @@
 // integer may be a double. Fields are converted on first access and then cached.
 import {
   base64Bytes,
-  base64Text,
   isObject,
   jsonInteger,
   type JsonObject,
@@ -14,7 +13,7 @@ import {
   setOwn,
 } from "@triarch/apimachinery";
 import { unescapedName } from "./names.ts";
-import { countSteps, step, StepsError } from "./steps.ts";
+import { charactersPerStep, countSteps, step, StepsError } from "./steps.ts";
 import { durationText, parseDuration, parseTimestamp, timestampText } from "./times.ts";
 import { type CelType, dyn } from "./types.ts";
 import { type CelMap, type CelValue, failed, isList, isMap, isTagged } from "./values.ts";
@@ -23,6 +22,7 @@ import { type CelMap, type CelValue, failed, isList, isMap, isTagged } from "./v
 export function fromJson(value: JsonValue | undefined, type: CelType = dyn): CelValue {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) {
+    step(value.length);
     const items = type.kind === "list" ? type.parameters[0] : dyn;
     return (value as readonly JsonValue[]).map((item) => fromJson(item, items));
   }
@@ -48,7 +48,8 @@ class DocumentMap implements CelMap {
   readonly kind = "map";
   readonly document: JsonObject;
   readonly #type: CelType;
-  readonly #known = new Map<string, CelValue>();
+  #known: Map<string, CelValue> | undefined;
+  #keys: readonly string[] | undefined;
 
   constructor(document: JsonObject, type: CelType) {
     this.document = document;
@@ -56,24 +57,27 @@ class DocumentMap implements CelMap {
   }
 
   get size(): number {
-    return Object.keys(this.document).length;
+    return this.keys().length;
   }
 
   get(key: CelValue): CelValue | undefined {
     if (typeof key !== "string") return undefined;
-    const known = this.#known.get(key);
+    step(key.length / charactersPerStep);
+    const known = this.#known?.get(key);
     if (known !== undefined) return known;
+    step(2 + key.length / 8);
     const isStruct = this.#type.kind === "struct";
     const field = ownField(this.document, isStruct ? unescapedName(key) : key);
     if (field === undefined) return undefined;
     const type = isStruct ? this.#type.field?.(key) : this.#type.kind === "map" ? this.#type.parameters[1] : dyn;
     const value = fromJson(field, type);
-    this.#known.set(key, value);
+    (this.#known ??= new Map()).set(key, value);
     return value;
   }
 
   keys(): readonly CelValue[] {
-    return Object.keys(this.document);
+    if (this.#keys === undefined) step((this.#keys = Object.keys(this.document)).length);
+    return this.#keys;
   }
 }
 
@@ -96,7 +100,7 @@ function written(value: CelValue): MutableValue | undefined {
     return value;
   }
   if (typeof value === "bigint") return jsonInteger(value);
-  if (value instanceof Uint8Array) return base64Text(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (isList(value)) {
     const items = value.map(written);
     return items.includes(undefined) ? undefined : (items as MutableValue[]);

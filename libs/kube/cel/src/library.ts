@@ -94,6 +94,7 @@ function queryMap(query: string): CelValue {
   return map;
 }
 
+const uintDigitsMax = 20;
 const versionPattern =
   /^(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(?:-((?:0|[1-9]\d*|\d*[A-Za-z-][\dA-Za-z-]*)(?:\.(?:0|[1-9]\d*|\d*[A-Za-z-][\dA-Za-z-]*))*))?(?:\+[\dA-Za-z-]+(?:\.[\dA-Za-z-]+)*)?$/;
 
@@ -103,6 +104,8 @@ export function parseVersion(text: string, isLoose: CelValue = false): CelVersio
   const match = versionPattern.exec(isLoose ? normalizedVersion(text) : text);
   if (match === null) return failed(text === "" ? "Version string empty" : "No Major.Minor.Patch elements found");
   const [, major = "0", minor = "0", patch = "0", pre] = match;
+  const tooLarge = [major, minor, patch].find((part) => part.length > uintDigitsMax || BigInt(part) >= 2n ** 64n);
+  if (tooLarge !== undefined) return failed(`strconv.ParseUint: parsing "${tooLarge}": value out of range`);
   return {
     kind: "semver",
     numbers: [BigInt(major), BigInt(minor), BigInt(patch)],

@@ -58,6 +58,7 @@ function sum(list: readonly CelValue[]): CelValue {
   const add = operators["_+_"] as CelFunction;
   let total: CelValue = list[0] ?? 0n;
   for (const item of list.slice(1)) {
+    step(isList(total) || total instanceof Uint8Array ? total.length : 1);
     total = add(total, item);
     if (isError(total)) return total;
   }

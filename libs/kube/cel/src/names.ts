@@ -14,7 +14,8 @@ export function isCelIdentifier(text: string): boolean {
 /** Escapes a property name as a CEL identifier. Returns `undefined` if that is not possible. */
 export function escapedName(name: string): string | undefined {
   if (!/^[A-Za-z_./-][\w./-]*$/.test(name)) return undefined;
-  if (/^[a-z]+$/.test(name) && !isCelIdentifier(name)) return `__${name}__`;
+  if (literalWords.has(name) || reservedWords.has(name)) return `__${name}__`;
+  if (!/__|[./-]/.test(name)) return name;
   return name
     .replaceAll("__", "__underscores__")
     .replaceAll(".", "__dot__")

@@ -141,7 +141,7 @@ function itemAt(whole: CelValue = null, key: CelValue = null): CelValue {
     return whole[index] ?? (index in whole ? null : failed(`index out of bounds: ${index}`));
   }
   const found = isMap(whole) ? whole.get(key) : undefined;
-  return found === undefined ? failed(`no such key: ${shownKey(key)}`) : found;
+  return found === undefined ? failed(`no such key: ${shownKey(key)}`, "noSuchKey") : found;
 }
 
 /** Implements `a[?i]`, which returns an empty optional if the item is missing. */

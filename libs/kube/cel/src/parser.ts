@@ -309,8 +309,7 @@ function optionalCall(name: string, at: number, left: Expression, right: Express
 
 /** Returns `a.b.c` if the expression consists only of a name and field selections. */
 export function qualifiedName(expression: Expression): string | undefined {
-  if (expression.kind === "name") return expression.name;
-  if (expression.kind !== "select" || expression.isTest) return undefined;
-  const before = qualifiedName(expression.operand);
-  return before === undefined ? undefined : `${before}.${expression.field}`;
+  let [first, fields] = [expression, ""];
+  for (; first.kind === "select" && !first.isTest; first = first.operand) fields = `.${first.field}${fields}`;
+  return first.kind === "name" ? first.name + fields : undefined;
 }

@@ -18,6 +18,8 @@ const largePlaces = 256;
  * more than `largePlaces` positions, each further one is charged as a step.
  */
 const placesPerStep = 8;
+/** Looking up a state builds its key. */
+const stepsPerState = 4;
 
 /** The characters before and after a position in the input. */
 export interface Around {
@@ -99,6 +101,7 @@ export class PatternAutomaton {
   #follow(places: readonly number[], around: Around, next: number[]): readonly number[] | undefined {
     const { steps, sets } = this.#program;
     const { after } = around;
+    step();
     let length = 0;
     for (const place of closureOf(this.#program, places, around)) {
       if (steps[place * stepLength] === ops.match) return undefined;
@@ -112,6 +115,7 @@ export class PatternAutomaton {
   }
 
   #state(places: readonly number[], code: number | undefined): State {
+    step(stepsPerState + places.length);
     const before = contextOf(code);
     const key = `${before ?? ""}:${places.join()}`;
     const known = this.#states?.get(key);

@@ -1,7 +1,9 @@
 // Character classes in regular expressions: `\d`, `[:alpha:]`, `\p{Greek}`. As in RE2, all but the Unicode properties
 // are ASCII only.
+import { memoized } from "@triarch/apimachinery";
+import { step } from "./steps.ts";
 
-/** The first and last code point of each range, flattened, in ascending order. */
+/** The first and last code point of each range, flattened, in ascending order. They do not overlap. */
 type Ranges = readonly number[];
 
 export interface CharacterSet {
@@ -11,6 +13,11 @@ export interface CharacterSet {
   readonly isInverted: boolean;
 }
 
+/** What a Unicode property or a case conversion costs for one character, and what it costs to load a property. */
+const stepsPerTest = 3;
+const stepsPerProperty = 400;
+/** More than there are names of properties. */
+const propertiesMax = 2_048;
 const lastCode = 0x10_ffff;
 const perl: Readonly<Record<string, string>> = { d: "09", s: "\t\n\f\r  ", w: "09AZ__az" };
 const named: Readonly<Record<string, string>> = {
@@ -31,10 +38,17 @@ const named: Readonly<Record<string, string>> = {
 };
 
 export function includes({ ranges, tests, isInverted }: CharacterSet, code: number): boolean {
-  for (let i = 0; i < ranges.length; i += 2) {
-    if (code >= (ranges[i] as number) && code <= (ranges[i + 1] as number)) return !isInverted;
+  let [low, high] = [0, ranges.length >> 1];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (code < (ranges[2 * middle] as number)) high = middle;
+    else if (code > (ranges[2 * middle + 1] as number)) low = middle + 1;
+    else return !isInverted;
   }
-  for (const test of tests) if (test(code)) return !isInverted;
+  for (const test of tests) {
+    step(stepsPerTest);
+    if (test(code)) return !isInverted;
+  }
   return isInverted;
 }
 
@@ -74,26 +88,42 @@ function complement(ranges: Ranges): Ranges {
 /** Returns a Unicode general category or script: `L`, `Lu`, `Greek`. */
 export function propertyClass(name: string, isInverted: boolean): CharacterSet | undefined {
   const inverted = name.startsWith("^") !== isInverted;
-  const own = name.replace("^", "");
-  for (const property of [own, `Script=${own}`]) {
+  const test = propertyTest(name.replace("^", ""));
+  return test === null ? undefined : { ranges: [], tests: [test], isInverted: inverted };
+}
+
+/** Returns null for an unknown name. */
+const propertyTest = memoized(propertiesMax, (name) => {
+  step(stepsPerProperty);
+  for (const property of [name, `Script=${name}`]) {
     try {
       const pattern = new RegExp(`\\p{${property}}`, "u");
-      const test = (code: number): boolean => pattern.test(String.fromCodePoint(code));
-      return { ranges: [], tests: [test], isInverted: inverted };
+      return (code: number): boolean => pattern.test(String.fromCodePoint(code));
     } catch {
       // Try the name as a script next.
     }
   }
-  return undefined;
-}
+  return null;
+});
 
 /** Returns the union of the sets. */
 export function union(sets: readonly CharacterSet[], isInverted: boolean): CharacterSet {
   return {
-    ranges: sets.flatMap((set) => (set.isInverted ? [] : set.ranges)),
+    ranges: merged(sets.flatMap((set) => (set.isInverted ? [] : set.ranges))),
     tests: sets.flatMap((set) => (set.isInverted ? [(code: number): boolean => includes(set, code)] : set.tests)),
     isInverted,
   };
+}
+
+function merged(ends: readonly number[]): Ranges {
+  const starts = Array.from({ length: ends.length / 2 }, (_, i) => 2 * i);
+  const ranges: number[] = [];
+  for (const at of starts.sort((left, right) => (ends[left] as number) - (ends[right] as number))) {
+    const [first, last, reached] = [ends[at] as number, ends[at + 1] as number, ranges.at(-1) ?? -1];
+    if (first > reached) ranges.push(first, last);
+    else ranges[ranges.length - 1] = Math.max(reached, last);
+  }
+  return ranges;
 }
 
 /** Returns a case-insensitive version of the set. */

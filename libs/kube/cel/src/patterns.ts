@@ -9,6 +9,9 @@ import { step } from "./steps.ts";
 /** Each match has a fixed cost, even if it is short. */
 const stepsPerSpan = 10;
 const lookAheadFree = 32;
+/** What parsing one character costs, and how many instructions are written in one step. */
+const stepsPerCharacter = 8;
+const instructionsPerStep = 4;
 
 /** Offsets are in code points. */
 export interface Span {
@@ -32,6 +35,7 @@ class Pattern {
   }
 
   get program(): PatternProgram {
+    if (this.#program === undefined) step(this.size / instructionsPerStep);
     return (this.#program ??= programOf(this.#node));
   }
 
@@ -48,6 +52,7 @@ let cacheSize = 0;
 function patternOf(text: string): Pattern | PatternError {
   const known = cache.get(text);
   if (known !== undefined) return known;
+  step(text.length * stepsPerCharacter);
   const read = readPattern(text);
   cacheSize += text.length + (read instanceof Pattern ? read.size : 0);
   if (cacheSize > cacheSizeMax) {

@@ -26,7 +26,11 @@ const twice: RunCost = (first) => read(first, 2);
 const converted: RunCost = (first) => (typeof first === "string" || first instanceof Uint8Array ? read(first) : 1);
 const matched: RunCost = (text, pattern) =>
   Math.ceil((1 + sizeOf(text)) * perCharacter) * Math.ceil(sizeOf(pattern) * perPatternCharacter);
-const compared: RunCost = (first, second) => Math.ceil(Math.min(sizeOf(first), sizeOf(second)) * perCharacter);
+/** Counting the characters of the longer string would take longer than the comparison. */
+const compared: RunCost = (first, second) =>
+  typeof first === "string" && typeof second === "string"
+    ? read(first.length < second.length ? first : second)
+    : Math.ceil(Math.min(sizeOf(first), sizeOf(second)) * perCharacter);
 const contained =
   (cost: number): RunCost =>
   (_, part) =>

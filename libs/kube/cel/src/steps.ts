@@ -3,6 +3,9 @@
 // one counter is enough.
 let left = Infinity;
 
+/** How many characters a native search, copy or comparison handles in the time of a step, which is about 50 ns. */
+export const charactersPerStep = 32;
+
 /** The traversal exceeded the limit of `countSteps`. */
 export class StepsError extends Error {
   override readonly name = "StepsError";

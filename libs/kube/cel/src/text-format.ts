@@ -1,11 +1,12 @@
 // Implements `"%s has %d".format([a, b])`. Source: CEL's strings extension.
-import { hex } from "@triarch/base";
 import { toText } from "./operators.ts";
+import { step } from "./steps.ts";
 import { type CelValue, failed, isList, isMap, isTagged, noOverload, typeNameOf } from "./values.ts";
 
 const precisionMax = 1000;
 const defaultPrecision = 6;
 const resultLengthMax = 16 * 1024 * 1024;
+const stepsPerValue = 10;
 
 export function formatText(format: string, args: readonly CelValue[]): CelValue {
   const parts: string[] = [];
@@ -26,6 +27,7 @@ export function formatText(format: string, args: readonly CelValue[]): CelValue 
     next++;
     const digits = precision === undefined ? defaultPrecision : Number(precision);
     if (digits > precisionMax) return failed(`precision ${digits} exceeds maximum allowed precision ${precisionMax}`);
+    step(stepsPerValue + digits + (typeof arg === "string" || arg instanceof Uint8Array ? arg.length : 0));
     const text = formatted(clause, arg, digits);
     if (typeof text !== "string") return text;
     length += text.length;
@@ -63,7 +65,7 @@ function formatted(clause: string, value: CelValue, precision: number): CelValue
     case "x":
     case "X": {
       const bytes = typeof value === "string" ? new TextEncoder().encode(value) : value;
-      const text = whole?.toString(16) ?? (bytes instanceof Uint8Array ? hex(bytes) : undefined);
+      const text = whole?.toString(16) ?? (bytes instanceof Uint8Array ? bytes.toHex() : undefined);
       if (text === undefined) return wrongType("only integers, byte buffers, and strings can be formatted as hex, ");
       return clause === "X" ? text.toUpperCase() : text;
     }
@@ -90,6 +92,12 @@ function shownNumber(value: number): string {
 
 /** Formats a value for `%s`: lists and maps in literal syntax, with sorted keys and unquoted strings. */
 function shownValue(value: CelValue): CelValue {
+  const shown = valueText(value);
+  step(stepsPerValue + (typeof shown === "string" ? shown.length / 4 : 0));
+  return shown;
+}
+
+function valueText(value: CelValue): CelValue {
   if (value === null) return "null";
   if (typeof value === "number") return shownNumber(value);
   if (isTagged(value, "type")) return value.name;

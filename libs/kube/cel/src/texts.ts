@@ -2,6 +2,7 @@
 import { PatternError } from "./pattern-parser.ts";
 import { findPattern, matchesPattern } from "./patterns.ts";
 import type { CelFunction, FunctionTable } from "./operators.ts";
+import { charactersPerStep, step } from "./steps.ts";
 import { formatText } from "./text-format.ts";
 import { type CelValue, failed, isList, isTagged, noOverload } from "./values.ts";
 
@@ -68,7 +69,7 @@ function replace(text: string, old: string, next: CelValue | undefined, times: C
   if (typeof next !== "string" || typeof times !== "bigint") return noOverload;
   const parts = splitText(text, old, times < 0n ? -1n : times + 1n, true);
   const length = text.length + (parts.length - 1) * next.length;
-  return length > textLengthMax ? failed("text is too long") : parts.join(next);
+  return joined(parts, next, length);
 }
 
 /** Splits into at most `countMax` parts, or without a limit for -1. */
@@ -85,7 +86,13 @@ function join(items: CelValue | undefined, between: CelValue = ""): CelValue {
   const texts = items.filter((item) => typeof item === "string");
   if (texts.length < items.length) return failed("join: invalid input");
   const length = texts.reduce((sum, text) => sum + text.length + between.length, 0);
-  return length > textLengthMax ? failed("text is too long") : texts.join(between);
+  return joined(texts, between, length);
+}
+
+function joined(parts: readonly string[], between: string, length: number): CelValue {
+  if (length > textLengthMax) return failed("text is too long");
+  step(length / charactersPerStep);
+  return parts.join(between);
 }
 
 const quotedCharacters: Readonly<Record<string, string>> = {

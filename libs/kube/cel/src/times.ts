@@ -1,6 +1,7 @@
 // Timestamps and durations in nanoseconds: parsing and formatting as in CEL and Go, and calendar fields in a time zone.
 import { lookupTable, parseGoDurationNanos } from "@triarch/base";
-import { dateOf, daysFromEpoch, parseTime, timeText } from "@triarch/apimachinery";
+import { dateOf, daysFromEpoch, memoized, parseTime, timeText } from "@triarch/apimachinery";
+import { step } from "./steps.ts";
 import { type CelValue, failed } from "./values.ts";
 
 type Timestamp = Extract<CelValue, { readonly kind: "timestamp" }>;
@@ -83,7 +84,7 @@ function ofDay(seconds: bigint): number {
 export function partOfTime(name: string, { nanos }: Timestamp, zone = "UTC"): CelValue {
   const part = partsOfTime[name];
   const offset = offsetSeconds(zone, nanos);
-  if (part === undefined) return failed("no such overload");
+  if (part === undefined) return failed("no such overload", "noOverload");
   if (offset === undefined) return failed(`unknown time zone ${zone}`);
   const seconds = floorDivide(nanos, second);
   return BigInt(Math.floor(part(seconds + BigInt(offset), nanos - seconds * second)));
@@ -94,20 +95,32 @@ export function partOfDuration(name: string, { nanos }: Duration): CelValue {
   const sizes: Readonly<Record<string, bigint>> = { getHours: 3600n, getMinutes: 60n, getSeconds: 1n };
   if (name === "getMilliseconds") return (nanos % second) / 1_000_000n;
   const size = Object.hasOwn(sizes, name) ? sizes[name] : undefined;
-  return size === undefined ? failed("no such overload") : nanos / (size * second);
+  return size === undefined ? failed("no such overload", "noOverload") : nanos / (size * second);
 }
 
 function offsetSeconds(zone: string, nanos: bigint): number | undefined {
   const fixed = /^([+-]?)(\d{1,2}):(\d\d)$/.exec(zone);
   if (fixed !== null) return (Number(fixed[2]) * 60 + Number(fixed[3])) * (fixed[1] === "-" ? -60 : 60);
   if (zone === "UTC" || zone === "") return 0;
-  try {
-    const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
-    const ms = Number(nanos / 1_000_000n);
-    const name = format.formatToParts(ms).find(({ type }) => type === "timeZoneName")?.value ?? "";
-    const [, sign = "", hours = "0", minutes = "0", seconds = "0"] = /([+-])(\d\d):(\d\d)(?::(\d\d))?/.exec(name) ?? [];
-    return (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * (sign === "-" ? -1 : 1);
-  } catch {
-    return undefined;
-  }
+  const format = zoneFormat(zone);
+  if (format === null) return undefined;
+  step(stepsPerOffset);
+  const ms = Number(nanos / 1_000_000n);
+  const name = format.formatToParts(ms).find(({ type }) => type === "timeZoneName")?.value ?? "";
+  const [, sign = "", hours = "0", minutes = "0", seconds = "0"] = /([+-])(\d\d):(\d\d)(?::(\d\d))?/.exec(name) ?? [];
+  return (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * (sign === "-" ? -1 : 1);
 }
+
+const stepsPerOffset = 150;
+const stepsPerZone = 3_000;
+const zonesMax = 64;
+
+/** Returns null for an unknown zone. */
+const zoneFormat = memoized(zonesMax, (timeZone) => {
+  step(stepsPerZone);
+  try {
+    return new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
+  } catch {
+    return null;
+  }
+});

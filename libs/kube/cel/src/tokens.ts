@@ -1,5 +1,5 @@
 // The tokenizer for CEL, the Common Expression Language. Source: cel-spec, langdef.md, "Syntax".
-import type { CelProblem } from "./problems.ts";
+import { type CelProblem, problemsMax } from "./problems.ts";
 
 export type TokenKind = "int" | "uint" | "double" | "string" | "bytes" | "quoted" | "word" | "sign" | "end";
 
@@ -36,7 +36,8 @@ const space = /(?:[\t \r\n\f]|\/\/[^\n]*)*/y;
 const invalidInput = /[bB]?(?:"(?:\\[^]|[^"\\\n\r])*|'(?:\\[^]|[^'\\\n\r])*)[\n\r]?|[=&|][^]?|[^]/uy;
 
 /**
- * Splits an expression into tokens, ending with an end token. Invalid input is reported and skipped. Cost: O(length)
+ * Splits an expression into tokens, ending with an end token. Invalid input is reported and skipped. Each
+ * such place may cost a scan to the end, so the rest is dropped after `problemsMax` of them. Cost: O(length)
  */
 export function tokensOf(expression: string, problems: CelProblem[]): readonly Token[] {
   const tokens: Token[] = [];
@@ -45,7 +46,7 @@ export function tokensOf(expression: string, problems: CelProblem[]): readonly T
     space.lastIndex = at;
     space.test(expression);
     at = space.lastIndex;
-    if (at >= expression.length) break;
+    if (at >= expression.length || problems.length > problemsMax) break;
     tokenPattern.lastIndex = at;
     const match = tokenPattern.exec(expression);
     if (match === null) {

@@ -1,5 +1,17 @@
 // Types and their unification. `dyn` is compatible with every type, and type parameters are inferred during checking.
 // Source: cel-spec, langdef.md, "Gradual type checking".
+//
+// Types share their parts, so each step of an expression can double the size of its type. Every walk therefore counts
+// the types that it visits, and throws StepsError past the caller's limit or `typeDepthMax`.
+import { step, StepsError } from "./steps.ts";
+
+/** Walks are recursive. A type variable that stands for another counts as a level. */
+const typeDepthMax = 500;
+
+function visit(depth: number): void {
+  if (depth > typeDepthMax) throw new StepsError("the type is nested too deeply");
+  step();
+}
 
 export type SimpleKind =
   | "any"
@@ -57,23 +69,28 @@ export function parameter(name: string): CelType {
   return { kind: "parameter", name, parameters: [] };
 }
 
-export function typeText({ kind, name, parameters }: CelType): string {
+export function typeText({ kind, name, parameters }: CelType, depth = 0): string {
+  visit(depth);
   if (kind === "error") return "!error!";
   if (kind === "null_type") return "null";
-  return parameters.length === 0 ? name : `${name}(${parameters.map(typeText).join(", ")})`;
+  step(name.length);
+  return parameters.length === 0
+    ? name
+    : `${name}(${parameters.map((inner) => typeText(inner, depth + 1)).join(", ")})`;
 }
 
 export function isDynamic({ kind }: CelType): boolean {
   return kind === "dyn" || kind === "any";
 }
 
-export function sameType(left: CelType, right: CelType): boolean {
+export function sameType(left: CelType, right: CelType, depth = 0): boolean {
+  visit(depth);
   return (
     left === right ||
     (left.kind === right.kind &&
       left.name === right.name &&
       left.parameters.length === right.parameters.length &&
-      left.parameters.every((inner, i) => sameType(inner, right.parameters[i] as CelType)))
+      left.parameters.every((inner, i) => sameType(inner, right.parameters[i] as CelType, depth + 1)))
   );
 }
 
@@ -83,42 +100,41 @@ export function unwrapped(type: CelType): { readonly type: CelType; readonly isO
   return { type: isOptional ? (type.parameters[0] ?? dyn) : type, isOptional };
 }
 
-/** The types inferred so far, by parameter name. It is immutable: unification returns a new map. */
-export type Bindings = ReadonlyMap<string, CelType>;
+/** The types inferred so far, by parameter name. */
+export interface Bindings {
+  get(name: string): CelType | undefined;
+  set(name: string, type: CelType): void;
+}
 
 /** Substitutes the bindings. Unbound parameters become `whenFree`, or stay if it is absent. */
-export function resolved(bindings: Bindings, type: CelType, whenFree?: CelType): CelType {
+export function resolved(bindings: Bindings, type: CelType, whenFree?: CelType, depth = 0): CelType {
+  visit(depth);
   if (type.kind === "parameter") {
     const known = bindings.get(type.name);
-    return known === undefined ? (whenFree ?? type) : resolved(bindings, known, whenFree);
+    return known === undefined ? (whenFree ?? type) : resolved(bindings, known, whenFree, depth + 1);
   }
-  if (type.parameters.length === 0) return type;
-  return { ...type, parameters: type.parameters.map((inner) => resolved(bindings, inner, whenFree)) };
+  let parameters = type.parameters;
+  for (let i = 0; i < parameters.length; i++) {
+    const inner = resolved(bindings, parameters[i] as CelType, whenFree, depth + 1);
+    if (inner !== parameters[i]) parameters = parameters.with(i, inner);
+  }
+  return parameters === type.parameters ? type : { kind: type.kind, name: type.name, parameters };
 }
 
-/** Unifies `given` with `wanted` pairwise. Returns the new bindings, or `undefined` if a pair does not match. */
-export function fitAll(
-  bindings: Bindings,
-  given: readonly CelType[],
-  wanted: readonly CelType[],
-): Bindings | undefined {
-  if (given.length !== wanted.length) return undefined;
-  const found = new Map(bindings);
-  return given.every((type, i) => fits(found, type, wanted[i] as CelType)) ? found : undefined;
-}
-
-function fits(bindings: Map<string, CelType>, left: CelType, right: CelType): boolean {
+/** Unifies two types. It may have changed the bindings even if it fails. */
+export function fits(bindings: Bindings, left: CelType, right: CelType, depth = 0): boolean {
+  visit(depth);
   if (right.kind === "parameter") {
-    const { valid, wasKnown } = bind(bindings, right, left);
+    const { valid, wasKnown } = bind(bindings, right, left, depth);
     if (valid || wasKnown) return valid;
   }
-  if (left.kind === "parameter") return bind(bindings, left, right).valid;
-  if ([left, right].some((type) => isDynamic(type) || type.kind === "error")) return true;
+  if (left.kind === "parameter") return bind(bindings, left, right, depth).valid;
+  if (isDynamic(left) || isDynamic(right) || left.kind === "error" || right.kind === "error") return true;
   if (left.kind === "null_type" || right.kind === "null_type") return nullable(left) && nullable(right);
   if (left.kind !== right.kind) return false;
   if (left.kind === "type") return true;
   if (left.name !== right.name || left.parameters.length !== right.parameters.length) return false;
-  return left.parameters.every((inner, i) => fits(bindings, inner, right.parameters[i] as CelType));
+  return left.parameters.every((inner, i) => fits(bindings, inner, right.parameters[i] as CelType, depth + 1));
 }
 
 function nullable({ kind }: CelType): boolean {
@@ -127,43 +143,44 @@ function nullable({ kind }: CelType): boolean {
 
 /** Tries to bind a parameter to a type. This may generalize an existing binding. */
 function bind(
-  bindings: Map<string, CelType>,
+  bindings: Bindings,
   free: CelType,
   type: CelType,
+  depth: number,
 ): { readonly valid: boolean; readonly wasKnown: boolean } {
-  if (sameType(free, type)) return { valid: true, wasKnown: true };
+  if (sameType(free, type, depth)) return { valid: true, wasKnown: true };
   const known = bindings.get(free.name);
   if (known === undefined) {
-    if (mentions(bindings, type, free)) return { valid: false, wasKnown: false };
+    if (mentions(bindings, type, free, depth)) return { valid: false, wasKnown: false };
     bindings.set(free.name, type);
     return { valid: true, wasKnown: false };
   }
-  if (sameType(known, type)) return { valid: true, wasKnown: true };
-  if (!fits(bindings, type, known)) return { valid: false, wasKnown: true };
-  const general = mostGeneral(type, known);
-  if (!mentions(bindings, general, free)) bindings.set(free.name, general);
+  if (sameType(known, type, depth)) return { valid: true, wasKnown: true };
+  if (!fits(bindings, type, known, depth + 1)) return { valid: false, wasKnown: true };
+  const general = isNotMoreSpecific(type, known, depth) ? type : known;
+  if (!mentions(bindings, general, free, depth)) bindings.set(free.name, general);
   return { valid: true, wasKnown: true };
 }
 
-function mentions(bindings: Bindings, type: CelType, free: CelType): boolean {
-  if (sameType(type, free)) return true;
-  if (type.kind === "parameter") {
-    const known = bindings.get(type.name);
-    return known !== undefined && mentions(bindings, known, free);
-  }
-  return type.parameters.some((inner) => mentions(bindings, inner, free));
+function mentions(bindings: Bindings, type: CelType, free: CelType, depth: number): boolean {
+  visit(depth);
+  if (type.kind !== "parameter") return type.parameters.some((inner) => mentions(bindings, inner, free, depth + 1));
+  if (type.name === free.name) return true;
+  const known = bindings.get(type.name);
+  return known !== undefined && mentions(bindings, known, free, depth + 1);
 }
 
 export function mostGeneral(left: CelType, right: CelType): CelType {
-  return isNotMoreSpecific(left, right) ? left : right;
+  return isNotMoreSpecific(left, right, 0) ? left : right;
 }
 
-function isNotMoreSpecific(left: CelType, right: CelType): boolean {
-  if (isDynamic(left) || left.kind === "parameter") return true;
+function isNotMoreSpecific(left: CelType, right: CelType, depth: number): boolean {
+  visit(depth);
+  if (left === right || isDynamic(left) || left.kind === "parameter") return true;
   if (isDynamic(right) || right.kind === "parameter" || left.kind !== right.kind || left.name !== right.name)
     return false;
   return (
     left.kind === "type" ||
-    left.parameters.every((inner, i) => isNotMoreSpecific(inner, right.parameters[i] as CelType))
+    left.parameters.every((inner, i) => isNotMoreSpecific(inner, right.parameters[i] as CelType, depth + 1))
   );
 }

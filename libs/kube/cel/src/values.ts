@@ -1,9 +1,12 @@
 // Run-time values. JavaScript types are used where possible: `bigint` is CEL's int, `number` is its double, and arrays
 // are lists. Errors are values, because `false && <error>` is false.
 import type { Quantity } from "@triarch/apimachinery";
+import { charactersPerStep, step } from "./steps.ts";
 
 export interface CelError {
   readonly kind: "error";
+  /** For the errors that a caller treats differently. */
+  readonly code?: "noOverload" | "noSuchKey" | "costLimit";
   readonly message: string;
 }
 
@@ -63,11 +66,11 @@ export type CelValue =
   | CelVersion
   | CelReceiver;
 
-export function failed(message: string): CelError {
-  return { kind: "error", message };
+export function failed(message: string, code?: CelError["code"]): CelError {
+  return { kind: "error", message, ...(code && { code }) };
 }
 
-export const noOverload: CelError = failed("no such overload");
+export const noOverload: CelError = failed("no such overload", "noOverload");
 
 export function isError(value: CelValue | undefined): value is CelError {
   return isTagged(value, "error");
@@ -130,7 +133,10 @@ export function typeNameOf(value: CelValue): string {
 
 /** Returns the number of characters, bytes, items or entries, or 1 for other values. */
 export function sizeOf(value: CelValue): number {
-  if (typeof value === "string") return characterCount(value);
+  if (typeof value === "string") {
+    step(value.length / charactersPerStep);
+    return characterCount(value);
+  }
   if (isList(value) || value instanceof Uint8Array) return value.length;
   if (isMap(value)) return value.size;
   if (isTagged(value, "optional") && value.value !== undefined) return sizeOf(value.value);
@@ -140,12 +146,14 @@ export function sizeOf(value: CelValue): number {
 /** Counts code points. */
 export function characterCount(text: string): number {
   let count = text.length;
-  for (let i = 0; i < text.length - 1; i++) {
+  for (let i = text.search(/[\ud800-\udbff]/); i >= 0 && i < text.length - 1; i++) {
     const unit = text.charCodeAt(i);
     if (unit >= 0xd800 && unit < 0xdc00) count--;
   }
   return count;
 }
+
+const stepsPerEntry = 4;
 
 /**
  * A map built by an expression. Keys are booleans, strings and integers. Equal numbers of different types are the same
@@ -161,6 +169,7 @@ export class EntryMap implements CelMap {
 
   /** Only the map's builder may call this. Returns false if the key exists already or is not a valid key. */
   add(key: CelValue, value: CelValue): boolean {
+    step(stepsPerEntry);
     const text = keyText(key);
     if (text === undefined || this.#entries.has(text)) return false;
     this.#entries.set(text, [key, value]);
@@ -172,13 +181,17 @@ export class EntryMap implements CelMap {
   }
 
   keys(): readonly CelValue[] {
+    step(2 * this.#entries.size);
     return Array.from(this.#entries.values(), ([key]) => key);
   }
 }
 
 function keyText(key: CelValue): string | undefined {
   const plain = isTagged(key, "uint") ? key.value : key;
-  if (typeof plain === "string") return `s${plain}`;
+  if (typeof plain === "string") {
+    step(1 + plain.length / charactersPerStep);
+    return `s${plain}`;
+  }
   if (typeof plain === "boolean" || typeof plain === "bigint") return String(plain);
   return typeof plain === "number" && Number.isInteger(plain) ? BigInt(plain).toString() : undefined;
 }

@@ -70,5 +70,5 @@ t.test("each thread counts against the step limit", async (t) => {
     countSteps(stepsMax, () => matchesPattern(pattern, text));
   t.throws(limited("(a{1000}){19}b", 100_000), StepsError);
   t.throws(() => countSteps(1_000_000, () => findPattern("a.*b|a", text, -1)), StepsError);
-  t.doesNotThrow(limited("^[a-z]([-a-z0-9]*[a-z0-9])?$", 100));
+  t.doesNotThrow(limited("^[a-z]([-a-z0-9]*[a-z0-9])?$", 1_000));
 });

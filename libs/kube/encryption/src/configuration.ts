@@ -1,6 +1,6 @@
 // Parses Kubernetes' EncryptionConfiguration. Errors name the field and never quote a key.
 import { parseDurationMs } from "@triarch/base";
-import { fieldName, parseYaml } from "@triarch/config-file/internal";
+import { fieldName, parseYaml } from "@triarch/config-file";
 import { type CipherName, ciphers } from "./ciphers.ts";
 
 /** A KMS v2 plugin. */

@@ -1,5 +1,5 @@
 export { combineConfigurations, kmsProviders, parseEncryptionConfiguration } from "./configuration.ts";
-export type { EncryptionConfiguration, EncryptionKey, KmsProvider } from "./configuration.ts";
+export type { EncryptionConfiguration, KmsProvider } from "./configuration.ts";
 export { decryptValue, encryptionOf, transformerFor } from "./transformer.ts";
 export type { Transformer } from "./transformer.ts";
 export { BlockingSeeds } from "./kms/blocking-seeds.ts";

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import { handle, serveGrpc } from "@triarch/local-grpc";
-import { FakeClock } from "@triarch/time";
+import { handle, serveGrpc } from "@triarch/grpc";
+import { FakeClock } from "@triarch/test-support";
 import { kmsMethods, PluginSeeds, transformerFor, type KmsSeeds } from "../src/index.ts";
 
 t.test("a plugin that is unhealthy or wrong", async (t) => {

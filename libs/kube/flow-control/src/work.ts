@@ -11,7 +11,7 @@ export interface Work {
 }
 
 /** The most seats that one request takes, however long the list is. */
-export const requestSeatsMax = 10;
+const requestSeatsMax = 10;
 const objectsPerSeat = 100;
 const watchersPerSeat = 10;
 /** How long an event holds one seat for each `watchersPerSeat` watchers. */

@@ -8,6 +8,7 @@ import {
   readFlowSchema,
   readPriorityLevel,
 } from "@triarch/flow-control";
+import { type FlowSchema } from "@triarch/apimachinery";
 import { schema } from "./simulation.ts";
 
 const user = (name: string, ...groups: string[]): FlowUser => ({ name, groups });
@@ -152,5 +153,5 @@ t.test("inconsistent priority level objects are ignored", async (t) => {
     queuing: { queues: 64, handSize: 8, queueLengthMax: 50 },
   });
   t.match(read("x", { type: "Limited", limited: { limitResponse: { type: "Reject" } } }), { queuing: undefined });
-  t.equal(readFlowSchema({ metadata: { name: "x" } }), undefined);
+  t.equal(readFlowSchema({ metadata: { name: "x" } } as FlowSchema), undefined);
 });

@@ -10,7 +10,7 @@ import {
   type Ticket,
   type Work,
 } from "@triarch/flow-control";
-import { EventQueue } from "@triarch/time";
+import { EventQueue } from "@triarch/test-support";
 
 export interface Sender {
   readonly user: string;

@@ -3,8 +3,8 @@
 // created and removed in one step, and host-local never releases it.
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { ignoreMissing } from "./missing-file.ts";
 import { builtInNetworkName } from "./network-list.ts";
 
 export class AddressReservations {

@@ -3,7 +3,7 @@
 // The interfaces of other programs can have the same names as those of pods. So each port that is seen on our bridge gets
 // our link group, which the kernel keeps when the bridge is deleted, and only links of that group are attached again.
 import { containsAddress, formatIp, parseIpRange } from "@triarch/apimachinery";
-import { hostNames } from "@triarch/machine/internal";
+import { hostNames } from "@triarch/machine";
 import type { Link } from "./links.ts";
 
 export interface BridgePlan {

@@ -1,6 +1,6 @@
 // Runs a CNI plugin, which reads its command from the environment and its configuration from standard input, and prints
 // a JSON result. Source: CNI specification 1.0.0, sections 2 and 5.
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { findPlugin } from "./plugin-dirs.ts";
 

@@ -1,6 +1,6 @@
 // The hostPorts of a node's running pods. Its kubelet writes the list and its kube-proxy turns it into rules. The file is on
 // tmpfs, so it needs neither the API nor a disk, and like the pods' addresses it does not outlive the boot.
-import { LiveFiles } from "@triarch/machine/internal";
+import { LiveFiles } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 export interface HostPortPod {

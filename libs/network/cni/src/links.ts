@@ -1,5 +1,5 @@
 // The interfaces of the current network namespace.
-import { networkReader } from "@triarch/machine/internal";
+import { networkReader } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 
 /** Bytes that VXLAN over IPv4 adds to a packet. */
@@ -16,11 +16,6 @@ export interface Link {
   /** The bridge of which it is a port. */
   readonly master?: string | undefined;
   readonly group?: string | undefined;
-}
-
-/** Runs `ip -json ARGS` and returns its rows. */
-export function queryIp<Row>(...args: readonly string[]): Promise<readonly Row[]> {
-  return networkReader(systemPlatform).ip<Row>(...args);
 }
 
 /** Every interface with its addresses. */

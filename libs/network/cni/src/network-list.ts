@@ -1,10 +1,9 @@
 // CNI network configuration lists: the built-in one, and those that third-party providers install.
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { decodeText } from "@triarch/base";
-import { hostNames } from "@triarch/machine/internal";
+import { decodeText, ignoreMissing } from "@triarch/base";
+import { hostNames } from "@triarch/machine";
 import { cniVersion } from "./cni-plugin.ts";
-import { ignoreMissing } from "./missing-file.ts";
 
 export interface PluginConfig {
   readonly type: string;

@@ -1,7 +1,7 @@
 // The folders that CNI plugins are searched in. A distribution's and a provider's plugins are in different ones.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cniPluginDirs, findCniPluginDir } from "@triarch/machine/internal";
+import { cniPluginDirs, findCniPluginDir } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 
 /** The folder with the bridge plugin comes first, so that the standard plugins are of one release. */

@@ -2,11 +2,10 @@
 // recorded on disk, so that a restarted kubelet knows the pod's addresses and can undo it with the same configuration.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { messageOf } from "@triarch/base";
-import { hostNames } from "@triarch/machine/internal";
+import { ignoreMissing, messageOf } from "@triarch/base";
+import { hostNames } from "@triarch/machine";
 import { runCniPlugin, cniVersion, type CniCommand, type CniResult } from "./cni-plugin.ts";
 import { linkWithAddress, listLinks, podMtu } from "./links.ts";
-import { ignoreMissing } from "./missing-file.ts";
 import { pinNamespace } from "./namespace-identity.ts";
 import { builtInList, loadNetworkList, pluginInput, type NetworkList } from "./network-list.ts";
 import { defaultPluginDirs, missingPluginProblem, parsePluginDirs } from "./plugin-dirs.ts";

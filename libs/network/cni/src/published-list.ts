@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { ignoreMissing } from "./missing-file.ts";
+import { ignoreMissing } from "@triarch/base";
 import { builtInListFile, parseListFile, type NetworkList } from "./network-list.ts";
 
 /**

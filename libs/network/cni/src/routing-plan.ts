@@ -1,7 +1,7 @@
 // How a host reaches the pods of other hosts: directly where the peer is in a connected subnet, otherwise over VXLAN.
 // Tunnel addresses and MACs are derived from each host's IPv4 address, so hosts need not publish anything.
 import { cidrFamily, containsAddress, ipFamily, type IpFamily } from "@triarch/apimachinery";
-import { hostNames } from "@triarch/machine/internal";
+import { hostNames } from "@triarch/machine";
 import { linkWithAddress, podMtu, type Link } from "./links.ts";
 
 export const tunnelName = hostNames.tunnel;
@@ -10,7 +10,7 @@ export const tunnelPort = 8472;
 
 export type RoutingMode = "auto" | "vxlan" | "direct";
 
-/** Another host of the cluster. A master without a worker has no pod CIDRs. */
+/** Another host of the cluster. A server without a worker has no pod CIDRs. */
 export interface Peer {
   readonly ips: readonly string[];
   readonly podCidrs: readonly string[];

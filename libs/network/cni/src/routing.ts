@@ -1,5 +1,5 @@
 // Applies a routing plan with `ip` and `bridge`, changing only what differs from the kernel's state.
-import { hostNames, networkReader, tryCommand } from "@triarch/machine/internal";
+import { hostNames, networkReader, tryCommand } from "@triarch/machine";
 import type { IpFamily } from "@triarch/apimachinery";
 import { systemPlatform } from "@triarch/platform";
 import { listLinks, type Link } from "./links.ts";

@@ -1,6 +1,6 @@
 // Resolves names outside the cluster through upstream servers, with a cache.
 import packet, { type Answer, type Question } from "dns-packet";
-import type { Clock } from "@triarch/base";
+import { BoundedMap, type Clock } from "@triarch/base";
 import { ClientShares } from "./client-shares.ts";
 import { serversTriedMax } from "./forwarding-config.ts";
 import { rcodes, type Resolution } from "./message.ts";
@@ -24,7 +24,9 @@ export interface ForwarderOptions {
 /** Identical concurrent queries share one exchange, which also ends a forwarding loop. */
 export class Forwarder {
   readonly #options: ForwarderOptions;
-  readonly #cache = new Map<string, { readonly resolution: Resolution; readonly expiresAtMs: number }>();
+  readonly #cache = new BoundedMap<string, { readonly resolution: Resolution; readonly expiresAtMs: number }>(
+    cacheEntriesMax,
+  );
   readonly #inFlight = new Map<string, Promise<Resolution>>();
   readonly #shares = new ClientShares(inFlightMax);
   /** For each list of servers, the index of the one that responded last, which is tried first. */
@@ -74,7 +76,6 @@ export class Forwarder {
     const ttl = records.length === 0 ? 0 : Math.min(ttlSecondsMax, ...records.map(ttlOf));
     this.#cache.delete(key);
     if (ttl > 0 && packet.encodingLength({ answers: records }) <= cacheEntryBytesMax) {
-      if (this.#cache.size >= cacheEntriesMax) this.#cache.delete(this.#cache.keys().next().value ?? "");
       this.#cache.set(key, { resolution, expiresAtMs: this.#options.clock.nowMs() + ttl * 1000 });
     }
     return withTtl(resolution, ttl);

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, isIPv6, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import type { Packet, Question } from "dns-packet";
-import { limitConnections } from "@triarch/listener/internal";
+import { limitConnections } from "@triarch/net";
 import { ClientShares, ClientTurns } from "./client-shares.ts";
 import {
   decodeMessage,

@@ -139,3 +139,23 @@ t.test("damaged text is either served or rejected with a message", async (t) => 
     [],
   );
 });
+
+t.test("a file that many zones name is read once", async (t) => {
+  const blocks = (directive: string): string =>
+    Array.from({ length: 100 }, (_, zone) => `z${zone}.test {\n${directive}\n}\n`).join("");
+  let readCount = 0;
+  const lookup = await lookupWith({
+    "a.server": blocks("hosts /etc/coredns/custom/shared {\n192.0.2.8 a.z7.test\n}"),
+    get shared() {
+      readCount += 1;
+      return "192.0.2.7 a.z7.test a.z99.test";
+    },
+  });
+  t.same(
+    [await lookup("a.z7.test"), await lookup("a.z99.test"), readCount],
+    [["192.0.2.7", "192.0.2.8"], ["192.0.2.7"], 1],
+  );
+  const zones = Array.from({ length: 101 }, (_, zone) => `z${zone}.test`).join(" ");
+  const copies = { "a.server": `${zones} {\nfile custom/db\n}`, db: "a IN A 192.0.2.1\n".repeat(1_000) };
+  await t.rejects(lookupWith(copies), /more than 100000 records/);
+});

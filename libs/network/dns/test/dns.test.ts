@@ -17,7 +17,7 @@ import {
   type Resolution,
   type ResolverOptions,
 } from "@triarch/dns";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 
 const host = "127.0.0.1";
 const svc = (name: string): string => `${name}.prod.svc.k8s.test`;

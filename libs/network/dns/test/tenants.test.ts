@@ -5,7 +5,7 @@ import packet from "dns-packet";
 import t from "tap";
 import { seededRng } from "@triarch/base";
 import { Forwarder, rcodes, resolveQuestion, respondToMessage, type ResolverOptions } from "@triarch/dns";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { ClientShares, ClientTurns } from "../src/client-shares.ts";
 
 t.test("a query reads only the ports that its response can hold", async (t) => {

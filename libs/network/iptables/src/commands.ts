@@ -1,7 +1,7 @@
 // iptables-save and iptables-restore in the current network namespace. A restore is one transaction per table.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { CommandError, commandPath, tryCommand } from "@triarch/machine/internal";
+import { CommandError, commandPath, tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 
 export type TableName = "nat" | "filter";
@@ -32,7 +32,13 @@ export async function saveTable(table: TableName, family: IpFamily = "IPv4"): Pr
         `find it with \`nft list table ${name}\` and move it to a table of its own`,
     );
   }
-  return stdout.split("\n");
+  const lines = stdout.split("\n");
+  // It prints these also for a table that does not exist yet.
+  if (!lines.includes(`*${table}`) || !lines.includes("COMMIT"))
+    throw new IptablesError(
+      `cannot read table ${table}: ${programs[family]}-save did not print it; look for a denial by AppArmor or SELinux in \`journalctl -k\``,
+    );
+  return lines;
 }
 
 /** Not `runCommand`, which would truncate the output of a large table. */
@@ -55,8 +61,9 @@ export async function readTables(family: IpFamily): Promise<Record<TableName, Ma
   const lines = (await save(family, []).catch(() => "")).split("\n");
   const read = async (table: TableName): Promise<Map<string, string[]>> => {
     const start = lines.indexOf(`*${table}`);
+    const end = start === -1 ? -1 : lines.indexOf("COMMIT", start);
     // Reading that table alone tells an empty one from one that cannot be read, and is not affected by a third table.
-    return start === -1 ? readChains(table, family) : chainsOf(lines.slice(start, lines.indexOf("COMMIT", start)));
+    return end === -1 ? readChains(table, family) : chainsOf(lines.slice(start, end));
   };
   return { nat: await read("nat"), filter: await read("filter") };
 }

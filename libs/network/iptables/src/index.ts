@@ -3,4 +3,3 @@ export type { IpFamily, TableName, TableText } from "./commands.ts";
 export { removeRules, RuleSet } from "./rule-set.ts";
 export type { Fallback, RuleSetOptions, Section } from "./rule-set.ts";
 export type { Jump } from "./table-state.ts";
-export { applyRules } from "./compat/apply-rules.ts";

@@ -1,6 +1,6 @@
 // Finds the sections that iptables rejects, without touching the rules in force. Its message names a line only for
 // some errors, so subsets are tried until the culprits are alone.
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { restoreProgram, tableNames, type IpFamily, type TableName } from "./commands.ts";
 import type { Section } from "./rule-set.ts";

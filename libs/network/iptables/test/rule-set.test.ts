@@ -1,7 +1,7 @@
 // Real iptables. The file runs itself again in a new network namespace.
 import { spawnSync } from "node:child_process";
 import { IptablesError, readChains, removeRules, RuleSet, type Section } from "@triarch/iptables";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const able = process.getuid?.() === 0 && (await hasCommand("iptables-restore", { platform }));

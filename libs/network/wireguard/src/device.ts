@@ -1,7 +1,14 @@
 // The WireGuard device, through `ip` and `wg`. A device that already has our name is used as it is, so a program such as
 // wireguard-go can stand in for the kernel's module.
 import type { Link } from "@triarch/cni";
-import { hostNames, runCommand } from "@triarch/machine/internal";
+import {
+  CommandError,
+  hostNames,
+  outputOf,
+  runCommand,
+  tryCommand,
+  type CommandResult,
+} from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { DevicePeer } from "./mesh-plan.ts";
 
@@ -52,7 +59,25 @@ export async function removeLink(platform: Platform, links: readonly Link[]): Pr
 
 /** @throws CommandError */
 export async function readDevice(platform: Platform): Promise<DeviceState> {
-  return parseDump(await runCommand("wg", ["show", device, "dump"], { timeoutMs: commandTimeoutMs, platform }));
+  const args = ["show", device, "dump"];
+  return parseDump(outputOf(`wg ${args.join(" ")}`, await tryWg(platform, args)));
+}
+
+/**
+ * Node gives a child sockets as its input and output. Ubuntu's AppArmor profile for `wg` has no rule for writing to
+ * them, and a socket cannot be opened as /dev/stdin. So all three are pipes. `sh` need not have `pipefail`.
+ */
+function tryWg(platform: Platform, args: readonly string[], input = ""): Promise<CommandResult> {
+  const script = `exec 3>&1
+    code=$({ { { cat | wg "$@" 3>&- 4>&-; echo $? >&4; } 2>&1 >&5 | cat >&2; } 5>&1 | cat >&3; } 4>&1)
+    exit "\${code:-1}"`;
+  return tryCommand("sh", ["-c", script, "sh", ...args], { input, timeoutMs: commandTimeoutMs, platform });
+}
+
+/** @throws CommandError */
+async function changeDevice(platform: Platform, args: readonly string[], input?: string): Promise<void> {
+  const result = await tryWg(platform, args, input);
+  if (result.exitCode !== 0) throw new CommandError(`wg ${args.slice(0, 2).join(" ")}`, result);
 }
 
 /** The format is that of wg(8): a line for the device, and one for each peer, with tabs between the fields. */
@@ -110,14 +135,12 @@ function isAsWanted(present: KernelPeer | undefined, wanted: DevicePeer): boolea
 export async function syncDevice(platform: Platform, wanted: DeviceConfig): Promise<DeviceState> {
   const state = await readDevice(platform);
   const { config, removedKeys } = planDevice(state, wanted);
-  const options = { timeoutMs: commandTimeoutMs, platform };
   // Removals come first, so that no other failure keeps a removed host in.
   for (let first = 0; first < removedKeys.length; first += removalsPerCommandMax) {
     const removals = removedKeys.slice(first, first + removalsPerCommandMax).flatMap((key) => ["peer", key, "remove"]);
-    await runCommand("wg", ["set", device, ...removals], options);
+    await changeDevice(platform, ["set", device, ...removals]);
   }
-  // The private key must not be an argument. A child's input is a socket, which cannot be opened by name, but a pipe can.
-  if (config !== "")
-    await runCommand("sh", ["-c", `cat | wg addconf ${device} /dev/stdin`], { ...options, input: config });
+  // The private key must not be an argument.
+  if (config !== "") await changeDevice(platform, ["addconf", device, "/dev/stdin"], config);
   return state;
 }

@@ -1,8 +1,8 @@
 // The folder `wireguard/` of a host's data directory. Its kube-proxy writes both files, and its supervisor reads the request.
 import { join } from "node:path";
-import { parseWireGuardKey, type WireGuardKey } from "@triarch/apimachinery";
+import { parseHostPlace, parseWireGuardKey, type HostPlace, type WireGuardKey } from "@triarch/apimachinery";
 import type { RoutingMode } from "@triarch/cni";
-import { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "@triarch/pki/internal";
+import { ensurePrivateDirectory, readOptionalFile, writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 
 /** `state.json`. It exists from the switch to WireGuard until no host needs the tunnel any more. */
@@ -15,6 +15,8 @@ export interface TunnelState {
   readonly certificateDigest: string;
   /** Absent while all traffic is encrypted. */
   readonly plain?: PlainRouting | undefined;
+  /** The hosts that the tunnel last carried. After a reboot, nothing is sent to them in plain text. */
+  readonly peers?: readonly HostPlace[] | undefined;
 }
 
 /** The other routing, during a switch. */
@@ -44,7 +46,9 @@ export class TunnelFiles {
     const state = Object(parseJson(content)) as Partial<TunnelState>;
     const keys = [state.privateKey, state.nextPrivateKey ?? state.privateKey];
     const isValid = state.formatVersion === 1 && keys.every((key) => /^[A-Za-z0-9+/]{43}=$/.test(key ?? ""));
-    return isValid ? (state as TunnelState) : "damaged";
+    if (!isValid) return "damaged";
+    if (state.peers === undefined) return state as TunnelState;
+    return { ...(state as TunnelState), peers: [state.peers].flat().flatMap((peer) => parseHostPlace(peer) ?? []) };
   }
 
   writeState(state: TunnelState): Promise<void> {

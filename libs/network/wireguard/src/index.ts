@@ -1,7 +1,7 @@
 export { readDevice, removeLink, syncDevice, syncLink, type DeviceState } from "./device.ts";
 export { TunnelFiles, type PlainRouting, type TunnelState } from "./files.ts";
 export { newPrivateKey, publicKeyOf } from "./keys.ts";
-export { planMesh, tunnelAddresses, type Member, type MeshLink, type MeshPlan } from "./mesh-plan.ts";
+export { planMesh, tunnelAddresses, type Member, type MeshPlan } from "./mesh-plan.ts";
 export {
   familiesOf,
   hostRoutes,

@@ -6,7 +6,7 @@
 // checks the reverse path, and they leave ARP alone.
 import { cidrFamily, ipFamily, isBehindRouter, type HostPlace, type IpFamily } from "@triarch/apimachinery";
 import type { Route } from "@triarch/cni";
-import { hostNames } from "@triarch/machine/internal";
+import { hostNames } from "@triarch/machine";
 import { tunnelAddresses, type Member } from "./mesh-plan.ts";
 
 const { wireGuard: device, wireGuardTables: tables, wireGuardRulePriorities: priorities } = hostNames;

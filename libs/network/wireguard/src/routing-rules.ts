@@ -1,6 +1,6 @@
 // Applies routing rules with `ip rule`, changing only what differs from the kernel's state.
 import type { IpFamily } from "@triarch/apimachinery";
-import { hostNames, networkReader, runCommand, type IpRule } from "@triarch/machine/internal";
+import { hostNames, networkReader, runCommand, type IpRule } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { RoutingRule } from "./route-plan.ts";
 

@@ -3,3 +3,8 @@ export { type CommandEnd, type ContainerStreams } from "./container-streams.ts";
 export * from "./node-runtime.ts";
 export * from "./log-limits.ts";
 export * from "./image-store.ts";
+export { keepingLastOutput } from "./last-output.ts";
+export { connectInPod } from "./pod-connections.ts";
+export { LinkedLogs } from "./logs/linked-logs.ts";
+export { LogLayout, rotatedFile } from "./logs/log-layout.ts";
+export { logSizeBytes, rotatedLogs } from "./logs/log-generations.ts";

@@ -2,27 +2,28 @@
 // the kubelet restarts.
 import type { Duplex, Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
-import type {
-  CommandEnd,
-  ContainerConfig,
-  ContainerResources,
-  ContainerStreams,
-  ContainerProcess,
-  ContainerUsage,
-  ExecResult,
-  ImageInfo,
-  ImageStore,
-  LogLimits,
-  LogOptions,
-  NodeRuntime,
-  PodRecord,
-  PullOptions,
-  RuntimeFeatures,
-  Sandbox,
-  SandboxConfig,
+import {
+  type CommandEnd,
+  type ContainerConfig,
+  type ContainerProcess,
+  type ContainerResources,
+  type ContainerStreams,
+  type ContainerUsage,
+  type ExecResult,
+  type ImageInfo,
+  type ImageStore,
+  keepingLastOutput,
+  type LogLimits,
+  type LogOptions,
+  logSizeBytes,
+  type NodeRuntime,
+  type PodRecord,
+  type PullOptions,
+  type RuntimeFeatures,
+  type Sandbox,
+  type SandboxConfig,
 } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
-import { logSizeBytes } from "@triarch/pod-logs/internal";
 import { Connection, unlessMissing } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 import { Images } from "./images.ts";
@@ -30,6 +31,7 @@ import { annotationNames, type NodeLabels } from "./labels.ts";
 import { LogFiles } from "./logs/log-files.ts";
 import { logStream } from "./logs/log-reader.ts";
 import { builtInListKeeper, configureNetwork, type NetworkOptions } from "./network.ts";
+import { raiseOpenFiles } from "./open-files.ts";
 import { PodStore, type ListedPod } from "./pod-store.ts";
 import { sandboxRecord, storedConfig } from "./records.ts";
 import { containerRequest, resourcesRequest, sandboxRequest } from "./requests.ts";
@@ -37,7 +39,7 @@ import { RunningContainers } from "./running-containers.ts";
 import { readRuntimeFacts, type RuntimeFacts } from "./runtime-facts.ts";
 import { isRunning, stopContainer } from "./stop-signal.ts";
 import { execute } from "./streams/commands.ts";
-import { forwardPort } from "./streams/port-forward.ts";
+import { connectToPort } from "./streams/port-forward.ts";
 import { runRemoteCommand, wantedStreams } from "./streams/remote-command.ts";
 
 export interface CriRuntimeOptions extends NodeLabels, NetworkOptions {
@@ -157,6 +159,7 @@ class CriRuntime implements NodeRuntime {
     const current = { ...sandbox, annotations: status.annotations, privileged };
     const sandboxConfig = sandboxRequest(this.#options, current, placement);
     await this.#logs.prepare(pod, config.name);
+    if (this.scheme === "containerd") await raiseOpenFiles(this.#connection, sandboxId);
     const { id } = await this.#connection.call(cri.createContainer, { sandboxId, config: request, sandboxConfig });
     await this.#logs.link(pod, { id, name: config.name, logPath: request.logPath ?? "" });
     return id;
@@ -209,14 +212,19 @@ class CriRuntime implements NodeRuntime {
   }
 
   async attach(id: string, streams: ContainerStreams): Promise<CommandEnd> {
-    const tty = (await this.#store.containerStatus(id)).annotations[annotationNames.tty] === "true";
+    const { status, info } = await this.#connection.call(cri.containerStatus, { id, verbose: true });
+    const tty = status?.annotations[annotationNames.tty] === "true";
+    const { pid } = JSON.parse(info["info"] ?? "{}") as { readonly pid?: number };
     const { url } = await this.#connection.call(cri.attach, { id, ...wantedStreams(streams, tty) });
-    return runRemoteCommand(url, tty, streams);
+    return runRemoteCommand(
+      url,
+      tty,
+      keepingLastOutput(streams, () => pid),
+    );
   }
 
-  async connect(sandboxId: string, port: number, signal: AbortSignal): Promise<Duplex> {
-    const { url } = await this.#connection.call(cri.portForward, { id: sandboxId }, { signal });
-    return forwardPort(url, port, signal);
+  connect(sandboxId: string, port: number, signal: AbortSignal): Promise<Duplex> {
+    return connectToPort(this.#connection, sandboxId, port, signal);
   }
 
   usage(): Promise<readonly ContainerUsage[]> {

@@ -3,7 +3,7 @@
 import { mkdtemp, rmdir } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { finished } from "node:stream/promises";
-import { ctr, importIntoContainerd, pipeThrough, runCommand } from "@triarch/machine/internal";
+import { ctr, importIntoContainerd, pipeThrough, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";

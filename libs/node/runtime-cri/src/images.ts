@@ -1,7 +1,7 @@
 // Inspects, pulls, removes and extracts images.
 import { digestAlias, imageNames } from "@triarch/cri";
 import type { ImageInfo, ImageLayer, ImageStore, PullOptions, StoredImage } from "@triarch/cri";
-import { ctr, localImage, withBusyboxArchive } from "@triarch/machine/internal";
+import { ctr, localImage, withBusyboxArchive } from "@triarch/machine";
 import type { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 import { copyImageFiles, importIntoCri, streamIntoCri } from "./image-store.ts";

@@ -23,6 +23,16 @@ export async function criVersion(endpoint: string): Promise<string | undefined> 
   }
 }
 
+/** @throws Error if the runtime does not respond */
+export async function criImageFolder(endpoint: string): Promise<string | undefined> {
+  const connection = new Connection(endpoint, versionTimeoutMs);
+  try {
+    return (await connection.call(cri.imageFileSystems, {})).items[0]?.id?.mountPoint;
+  } finally {
+    connection.close();
+  }
+}
+
 /** Kills and removes a node's pods, their logs and the node's network configuration. */
 export async function removeCriPods(options: CriRuntimeOptions): Promise<void> {
   const connection = new Connection(options.endpoint, options.timeoutMs);

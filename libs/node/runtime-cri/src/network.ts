@@ -14,7 +14,7 @@ import {
   podMtu,
   publishBuiltInList,
 } from "@triarch/cni";
-import { hostNames } from "@triarch/machine/internal";
+import { hostNames } from "@triarch/machine";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";
 import { isCrio, readCrioConfig } from "./crio-config.ts";

@@ -7,7 +7,7 @@ import {
   type Sandbox,
   type SandboxConfig,
 } from "@triarch/cri";
-import type { Value } from "@triarch/local-grpc";
+import type { Value } from "@triarch/protobuf";
 import type * as messages from "./api/messages.ts";
 import { containerStates, sandboxStates } from "./api/messages.ts";
 import { annotationNames, podOf } from "./labels.ts";

@@ -1,6 +1,6 @@
 // From the kubelet's terms to CRI requests. Pure.
 import type { ContainerConfig, ContainerResources, IdRange, SandboxConfig } from "@triarch/cri";
-import type { Init } from "@triarch/local-grpc";
+import type { Init } from "@triarch/protobuf";
 import type * as messages from "./api/messages.ts";
 import { namespaceModes, profileTypes, propagations, protocols } from "./api/messages.ts";
 import { annotationNames, labelNames, podLabels, type NodeLabels } from "./labels.ts";

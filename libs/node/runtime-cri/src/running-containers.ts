@@ -1,7 +1,7 @@
 // The periodic work on running containers: their usage, and the rotation of their logs.
 import { relative } from "node:path";
 import type { ContainerProcess, ContainerUsage, LogLimits } from "@triarch/cri";
-import { KernelStats } from "@triarch/machine/internal";
+import { KernelStats } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { unlessMissing, type Connection } from "./api/connection.ts";
 import { containerStates } from "./api/messages.ts";

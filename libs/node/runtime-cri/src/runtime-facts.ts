@@ -2,7 +2,8 @@
 // runtime provides one, and otherwise has the usual default.
 import { existsSync, readFileSync } from "node:fs";
 import type { CgroupDriver, RuntimeFeatures, RuntimeHandler } from "@triarch/cri";
-import { grpcCodes, hasGrpcCode, type Value } from "@triarch/local-grpc";
+import { grpcCodes, hasGrpcCode } from "@triarch/grpc";
+import type { Value } from "@triarch/protobuf";
 import type { Connection } from "./api/connection.ts";
 import { cgroupDrivers, cri } from "./api/methods.ts";
 import { isCrio, readCrioConfig, type CrioConfig } from "./crio-config.ts";

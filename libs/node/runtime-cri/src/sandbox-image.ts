@@ -1,6 +1,6 @@
 // A CRI runtime pulls an image of its own for the first pod. Without it, the node is Ready and starts no pod.
 import { messageOf } from "@triarch/base";
-import { systemCriEndpoint, tryCommand } from "@triarch/machine/internal";
+import { systemCriEndpoint, tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { Connection } from "./api/connection.ts";
 import { cri } from "./api/methods.ts";

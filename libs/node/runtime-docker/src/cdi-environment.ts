@@ -58,8 +58,8 @@ async function readSpec(file: string, kinds: ReadonlySet<string>): Promise<Spec 
   if (![...kinds].some((kind) => text.includes(kind.split("/", 1)[0] ?? ""))) return undefined;
   if (file.endsWith(".json")) return JSON.parse(text) as Spec | null;
   const { parse } = await import("yaml");
-  // A device's name is often a number.
-  return parse(text, { schema: "failsafe" }) as Spec | null;
+  // A device's name is often a number. The check for repeated keys takes quadratic time, and Docker makes its own.
+  return parse(text, { schema: "failsafe", uniqueKeys: false }) as Spec | null;
 }
 
 function envOf(edits: Edits | null): readonly string[] {

@@ -4,7 +4,14 @@ import type Docker from "dockerode";
 import { Writable, type Duplex } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { CommandTimeoutError, type CommandEnd, type ContainerStreams, type ExecResult } from "@triarch/cri";
+import {
+  keepingLastOutput,
+  CommandTimeoutError,
+  type CommandEnd,
+  type ContainerStreams,
+  type ExecResult,
+} from "@triarch/cri";
+import { passUnread, readPastFailedWrites } from "@triarch/net";
 import type { Engine } from "./engine.ts";
 import { OutputFrames } from "./output-frames.ts";
 import { kill, killDescendants } from "./process-tree.ts";
@@ -73,14 +80,25 @@ export async function runCommand(
   command: { readonly command: readonly string[]; readonly tty: boolean },
   streams: ContainerStreams,
 ): Promise<CommandEnd> {
-  const { exec, output } = await startCommand(engine, id, command, streams);
+  let pid: number | undefined;
+  const { exec, output } = await startCommand(
+    engine,
+    id,
+    command,
+    keepingLastOutput(streams, () => pid),
+  );
+  pollExec(engine, exec, hasStarted).then(
+    (state) => (pid = state?.Pid),
+    () => undefined, // The request for the exit code reports an engine that fails.
+  );
   await output;
   return exitOf(engine, exec);
 }
 
 export async function attachTo(engine: Engine, id: string, streams: ContainerStreams): Promise<CommandEnd> {
   const container = engine.docker.getContainer(id);
-  const { Tty: tty } = (await engine.mustInspect(id)).Config;
+  const { Config: config, State: started } = await engine.mustInspect(id);
+  const tty = config.Tty;
   const socket = (await engine.call("attach", () =>
     container.attach({
       stream: true,
@@ -92,7 +110,12 @@ export async function attachTo(engine: Engine, id: string, streams: ContainerStr
     }),
   )) as Duplex;
   forwardResizes(engine, container, streams);
-  await untilAborted(streams.signal, () => socket.destroy(), carry(socket, streams, tty));
+  const output = carry(
+    socket,
+    keepingLastOutput(streams, () => started.Pid),
+    tty,
+  );
+  await untilAborted(streams.signal, () => socket.destroy(), output);
   const { State: state } = await engine.mustInspect(id);
   return { exitCode: state.Running ? 0 : state.ExitCode };
 }
@@ -137,12 +160,17 @@ async function untilAborted(signal: AbortSignal, onAbort: () => void, work: Prom
 
 /** Resolves when all of the output has been handed over. */
 async function carry(socket: Duplex, { stdin, stdout, stderr }: ContainerStreams, tty: boolean): Promise<void> {
+  // A command may exit without reading all of its input.
+  readPastFailedWrites(socket);
   if (stdin === undefined) {
     if (!tty) socket.end();
   } else stdin.pipe(socket);
   const frames = new OutputFrames(tty ? "raw" : "framed", { stdout, stderr });
-  socket.on("error", () => frames.destroy());
-  socket.once("close", () => frames.end());
+  socket.on("error", () => undefined);
+  socket.once("close", () => {
+    passUnread(socket, frames);
+    frames.end();
+  });
   socket.pipe(frames);
   await finished(frames).catch(() => undefined);
   stdin?.unpipe(socket);

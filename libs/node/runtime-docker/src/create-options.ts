@@ -20,6 +20,11 @@ const pauseUser = "65535";
 const sandboxOomScoreAdjust = -998;
 const nodeNamespaceFile = "/node-netns";
 const cpuPeriodMicros = 100_000;
+/**
+ * With live-restore it is systemd that stops containers at a shutdown, and it would wait 90 s for a sandbox, which ignores
+ * SIGTERM. runc passes this to the scope. Engines before Docker 24 ignore the field.
+ */
+const sandboxStopTimeout: object = { Annotations: { "org.systemd.property.TimeoutStopUSec": "uint64 10000000" } };
 
 export interface PauseImage {
   readonly image: string;
@@ -55,6 +60,7 @@ export function sandboxOptions(
         ? {}
         : { CapAdd: ["SYS_ADMIN"], Binds: [`${nodeNamespace}:${nodeNamespaceFile}`] }),
       ...(config.cgroupParent === undefined ? {} : { CgroupParent: config.cgroupParent }),
+      ...sandboxStopTimeout,
       CpuShares: 2,
       OomScoreAdj: sandboxOomScoreAdjust,
       Sysctls: { ...config.sysctls },

@@ -3,26 +3,27 @@
 import type Docker from "dockerode";
 import type { Duplex, Readable } from "node:stream";
 import { PodNetwork } from "@triarch/cni";
-import { dockerClient } from "@triarch/machine/internal";
-import type {
-  CommandEnd,
-  ContainerConfig,
-  ContainerResources,
-  ContainerStreams,
-  ContainerProcess,
-  ContainerUsage,
-  ExecResult,
-  ImageInfo,
-  ImageStore,
-  LogLimits,
-  LogOptions,
-  NodeRuntime,
-  PodIdentity,
-  PodRecord,
-  PullOptions,
-  RuntimeFeatures,
-  Sandbox,
-  SandboxConfig,
+import { dockerClient } from "@triarch/machine";
+import {
+  connectInPod,
+  type CommandEnd,
+  type ContainerConfig,
+  type ContainerResources,
+  type ContainerStreams,
+  type ContainerProcess,
+  type ContainerUsage,
+  type ExecResult,
+  type ImageInfo,
+  type ImageStore,
+  type LogLimits,
+  type LogOptions,
+  type NodeRuntime,
+  type PodIdentity,
+  type PodRecord,
+  type PullOptions,
+  type RuntimeFeatures,
+  type Sandbox,
+  type SandboxConfig,
 } from "@triarch/cri";
 import { withCdiEnvironment } from "./cdi-environment.ts";
 import { attachTo, execute, runCommand } from "./commands.ts";
@@ -32,11 +33,11 @@ import { containerOptions, resourceOptions } from "./create-options.ts";
 import { Engine, unlessDone } from "./engine.ts";
 import { engineFeatures, requireEnforceable, type EngineInfo } from "./engine-info.ts";
 import { followEvents } from "./events.ts";
+import { imageFolderOf, readEngineInfo } from "./image-folder.ts";
 import { dockerImageStore } from "./image-store.ts";
 import { extractImage, ImageDigests, imageInfo, pullImage, removeImage } from "./images.ts";
 import { containerRecord } from "./inspect.ts";
 import { labelNames, nodeFilter, podLabels, podOf } from "./labels.ts";
-import { connectInPod } from "./pod-connections.ts";
 import { PublishedLogs, type PublishedLogsOptions } from "./published-logs.ts";
 import { readLogs } from "./read-logs.ts";
 import { UsageReader } from "./usage.ts";
@@ -216,7 +217,7 @@ class DockerRuntime implements NodeRuntime {
     const { State: state } = await this.#engine.mustInspect(sandboxId);
     if (!state.Running) throw new Error("the pod is not running");
     await requireLocalProcess(sandboxId, state.Pid);
-    return connectInPod(state.Pid, port, signal);
+    return connectInPod(`/proc/${state.Pid}/ns/net`, port, signal);
   }
 
   usage(): Promise<readonly ContainerUsage[]> {
@@ -278,11 +279,12 @@ class DockerRuntime implements NodeRuntime {
   }
 
   async #featuresOf(info: EngineInfo): Promise<RuntimeFeatures> {
-    return engineFeatures(info, await this.#engine.speaks(recursiveReadOnlyApiMinor));
+    const features = engineFeatures(info, await this.#engine.speaks(recursiveReadOnlyApiMinor));
+    return { ...features, storageDir: await imageFolderOf(info) };
   }
 
   #readInfo(): Promise<EngineInfo> {
-    return this.#engine.call("info", () => this.#engine.docker.info() as Promise<EngineInfo>);
+    return this.#engine.call("info", (abortSignal) => readEngineInfo(this.#engine.docker, abortSignal));
   }
 
   #container(id: string): Docker.Container {

@@ -7,6 +7,8 @@ export interface EngineInfo {
   readonly CgroupDriver?: string;
   readonly MemoryLimit?: boolean;
   readonly CpuCfsQuota?: boolean;
+  /** With containerd's store, the snapshotter. */
+  readonly Driver?: string;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
   /** Empty or absent unless CDI is turned on. */
   readonly CDISpecDirs?: readonly string[] | null;
@@ -15,7 +17,7 @@ export interface EngineInfo {
 }
 
 /** @throws Error for a rootless engine, whose containers the CNI plugins cannot attach */
-export function engineFeatures(info: EngineInfo, recursiveReadOnly: boolean): RuntimeFeatures {
+export function engineFeatures(info: EngineInfo, recursiveReadOnly: boolean): Omit<RuntimeFeatures, "storageDir"> {
   const has = (name: string): boolean => info.SecurityOptions?.some((text) => text.startsWith(`name=${name}`)) === true;
   if (has("rootless"))
     throw new Error("rootless Docker is not supported; use the system's engine, and unset DOCKER_HOST");
@@ -31,7 +33,6 @@ export function engineFeatures(info: EngineInfo, recursiveReadOnly: boolean): Ru
       userNamespaces: false,
     })),
     cgroupDriver: driver === "systemd" || driver === "cgroupfs" ? driver : undefined,
-    storageDir: usesSystemContainerdStore(info) ? "/var/lib/containerd" : info.DockerRootDir,
   };
 }
 
@@ -44,11 +45,6 @@ export function requireEnforceable(info: EngineInfo, { memoryLimitBytes, cpuQuot
   throw new Error(
     `this node cannot enforce a ${name} limit, because its ${name} cgroup controller is missing; run \`triarch doctor\` there, or remove the limit`,
   );
-}
-
-/** A containerd that dockerd starts itself has its socket in Docker's run directory, and its data below DockerRootDir. */
-function usesSystemContainerdStore(info: EngineInfo): boolean {
-  return usesContainerdStore(info) && info.Containerd?.Address?.includes("/docker/containerd/") !== true;
 }
 
 export function usesContainerdStore({ DriverStatus }: EngineInfo): boolean {

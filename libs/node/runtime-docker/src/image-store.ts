@@ -1,6 +1,6 @@
 // Lists Docker's images, and loads archives.
 import { imageNames, type ImageStore } from "@triarch/cri";
-import { streamIntoDocker } from "@triarch/machine/internal";
+import { streamIntoDocker } from "@triarch/machine";
 import { unlessMissing, type Engine } from "./engine.ts";
 import { usesContainerdStore, type EngineInfo } from "./engine-info.ts";
 

@@ -1,8 +1,8 @@
 // Keeps the node's log directory in step with Docker's containers. A failure here never stops a container.
 import type Docker from "dockerode";
-import { tryCommand } from "@triarch/machine/internal";
+import { tryCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { LinkedLogs } from "@triarch/pod-logs/internal";
+import { LinkedLogs } from "@triarch/cri";
 import type { Engine } from "./engine.ts";
 import { labelNames, podOf } from "./labels.ts";
 

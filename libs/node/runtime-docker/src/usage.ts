@@ -1,8 +1,7 @@
 // Resource usage of a node's containers.
 import { json } from "node:stream/consumers";
-import type { ContainerProcess, ContainerUsage } from "@triarch/cri";
+import { type ContainerProcess, type ContainerUsage, logSizeBytes } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
-import { logSizeBytes } from "@triarch/pod-logs/internal";
 import { cgroupReader } from "./cgroup-usage.ts";
 import { killAsGroup, membershipOf } from "./container-process.ts";
 import type { Engine } from "./engine.ts";

@@ -11,7 +11,7 @@ import {
   hasCommand,
   runCommand,
   tryCommand,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const session = fileURLToPath(new URL("./support/inside-node.ts", import.meta.url));

@@ -1,5 +1,6 @@
 // What newer engines and cgroup v2 need, on recorded responses and fixture directories.
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { mock } from "node:test";
@@ -7,9 +8,11 @@ import { setImmediate as turn } from "node:timers/promises";
 import type Docker from "dockerode";
 import t from "tap";
 import { exitReasonOf } from "@triarch/cri";
+import { handle, serveGrpc } from "@triarch/grpc";
 import { killAsGroup, requireLocalProcess } from "../src/container-process.ts";
 import { engineFeatures, requireEnforceable } from "../src/engine-info.ts";
 import { Engine } from "../src/engine.ts";
+import { imageFolderOf, listPlugins } from "../src/image-folder.ts";
 import { ImageDigests, pullImage } from "../src/images.ts";
 import { withinHostLimits } from "../src/restricted-host.ts";
 
@@ -26,15 +29,23 @@ t.test("a limit that the engine would drop is rejected", async (t) => {
   t.doesNotThrow(() => requireEnforceable(info, { cpuShares: 2, cpuQuotaMicros: 1 }));
 });
 
-t.test("images of the containerd store are in containerd's directory", (t) => {
-  const info = { DockerRootDir: "/data", DriverStatus: [["driver-type", "io.containerd.snapshotter.v1"]] };
-  t.equal(engineFeatures(info, true).storageDir, "/var/lib/containerd");
-  t.equal(
-    engineFeatures({ ...info, Containerd: { Address: "/run/docker/containerd/containerd.sock" } }, true).storageDir,
-    "/data",
-  );
-  t.equal(engineFeatures({ ...info, DriverStatus: [["Backing Filesystem", "extfs"]] }, true).storageDir, "/data");
-  t.end();
+t.test("containerd says where the images of its store are", async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), "containerd-"));
+  t.teardown(() => rm(folder, { recursive: true }));
+  const Address = join(folder, "containerd.sock");
+  const plugins = [
+    { type: "io.containerd.content.v1", id: "content", exports: { root: "/big/content" } },
+    { type: "io.containerd.snapshotter.v1", id: "native", exports: { root: "/big/native" } },
+    { type: "io.containerd.snapshotter.v1", id: "overlayfs", exports: { root: "/big/overlayfs" } },
+  ];
+  const server = await serveGrpc(Address, [handle(listPlugins, () => ({ plugins }))]);
+  const DriverStatus = [["driver-type", "io.containerd.snapshotter.v1"]];
+  const info = { DockerRootDir: "/data", Driver: "overlayfs", DriverStatus, Containerd: { Address } };
+  t.equal(await imageFolderOf(info), "/big/overlayfs");
+  t.equal(await imageFolderOf({ ...info, Driver: "stargz" }), "/big/content");
+  t.equal(await imageFolderOf({ ...info, DriverStatus: [["Backing Filesystem", "extfs"]] }), "/data");
+  await server.close();
+  await t.rejects(imageFolderOf(info), /does not say where it keeps images/);
 });
 
 t.test("an engine has CDI if it names the folders for it, and a handler for each runtime", (t) => {

@@ -1,4 +1,3 @@
 export type * from "@triarch/cri";
 export { createHollowRuntime } from "./hollow-runtime.ts";
 export type { HollowRuntimeOptions } from "./hollow-runtime.ts";
-export type { CommandEnd, ContainerStreams } from "@triarch/cri";

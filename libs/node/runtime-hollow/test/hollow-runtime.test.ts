@@ -2,7 +2,7 @@ import { text } from "node:stream/consumers";
 import t from "tap";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import type { ContainerConfig, SandboxConfig } from "@triarch/cri";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 
 const sandboxConfig = (name: string, more: Partial<SandboxConfig> = {}): SandboxConfig => ({
   pod: { uid: `uid-${name}`, namespace: "default", name },

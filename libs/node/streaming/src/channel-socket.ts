@@ -3,12 +3,17 @@
 // I1: A write to a channel completes only when its bytes have been sent.
 // I2: A channel with a slow reader buffers up to `channelBufferBytesMax`. Then the whole WebSocket is paused, including
 //     its other channels.
+// I3: If the client closes the WebSocket properly, a port's channel still delivers its data, and then ends.
 import { Duplex } from "node:stream";
 import type { RawData, WebSocket } from "ws";
 
 const channelBufferBytesMax = 1024 * 1024;
 /** In version 5, a message on this channel closes the channel that its second byte names. */
 const closeChannel = 255;
+/** kubectl gives up after 61 s without a pong, and a reply to its ping waits behind all buffered output. */
+const bytesPerPong = 32 * 1024;
+/** The close code of a connection that ended without a close frame. */
+const abnormalClosure = 1006;
 
 export class ChannelSocket {
   readonly #socket: WebSocket;
@@ -16,6 +21,8 @@ export class ChannelSocket {
   readonly #base64: boolean;
   readonly #canCloseChannels: boolean;
   readonly #channels = new Map<number, Channel>();
+  readonly #keptChannels = new Set<Duplex>();
+  #bytesSincePong = 0;
 
   /** @param onData called for data in either direction */
   constructor(socket: WebSocket, protocol: string, onData: () => void) {
@@ -24,8 +31,11 @@ export class ChannelSocket {
     this.#base64 = protocol.includes("base64");
     this.#canCloseChannels = protocol.startsWith("v5.");
     socket.on("message", (data) => this.#receive(data));
-    socket.once("close", () => {
-      for (const channel of this.#channels.values()) channel.destroy();
+    socket.once("close", (code) => {
+      for (const channel of this.#channels.values()) {
+        if (code === abnormalClosure || !this.#keptChannels.has(channel) || channel.readableEnded) channel.destroy();
+        else channel.once("end", () => channel.destroy()).receive(undefined); // I3
+      }
     });
   }
 
@@ -47,10 +57,31 @@ export class ChannelSocket {
     this.#send(number, Buffer.alloc(0), () => undefined);
   }
 
+  /** The data channel of a forwarded port (I3). The protocol has no half-close, so its input ends with its output. */
+  portChannel(number: number): Duplex {
+    const channel = this.channel(number);
+    this.#keptChannels.add(channel);
+    return channel.once("finish", () => this.#endInput(number));
+  }
+
+  #endInput(number: number): void {
+    this.#channels.get(number)?.receive(undefined);
+  }
+
+  /** Probes the client. The pong stands in for the reply to a ping that waits behind the client's own input. */
+  ping(): void {
+    this.#socket.ping();
+    this.#socket.pong();
+  }
+
   #send(number: number, bytes: Buffer, callback: (error?: Error | null) => void): void {
     this.#onData();
     if (this.#base64) this.#socket.send(String(number) + bytes.toString("base64"), { binary: false }, callback);
     else this.#socket.send(Buffer.concat([Buffer.of(number), bytes]), { binary: true }, callback);
+    this.#bytesSincePong += bytes.length;
+    if (this.#bytesSincePong < bytesPerPong) return;
+    this.#bytesSincePong = 0;
+    this.#socket.pong();
   }
 
   #receive(data: RawData): void {
@@ -59,7 +90,7 @@ export class ChannelSocket {
     const first = message[0];
     if (first === undefined) return;
     if (this.#canCloseChannels && first === closeChannel) {
-      this.#channels.get(message[1] ?? 0)?.receive(undefined);
+      this.#endInput(message[1] ?? 0);
       return;
     }
     const number = this.#base64 ? first - 0x30 : first;

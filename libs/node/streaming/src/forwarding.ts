@@ -1,53 +1,45 @@
-// Joins a client's data stream to a connection to the pod's port. Each direction closes independently, so a client can
-// half-close and still read the response.
-import { once } from "node:events";
+// Joins a client's data stream to a connection to the pod's port. kubectl ends its whole session at any message on an
+// error stream, so only a failure to connect is reported there. A connection that breaks later ends like any other.
+import { addAbortListener } from "node:events";
 import type { Duplex } from "node:stream";
-import type { PortRequest, StreamingTarget } from "./streaming-target.ts";
+import { messageOf, type Timers } from "@triarch/base";
+import { joinStreams } from "@triarch/net";
+import { ConnectFailure, type PortRequest, type StreamingTarget } from "./streaming-target.ts";
 
 export interface ForwardedStreams {
   readonly data: Duplex;
-  /** Carries the reason if the connection fails. It ends together with the data stream. */
+  /** Carries the reason if the connection cannot be made. It ends when the connection to the pod has closed. */
   readonly error: Duplex;
 }
 
-/** Resolves when both directions have ended or the client has disconnected. */
+export interface ForwardingParts {
+  readonly target: StreamingTarget;
+  readonly timers: Timers;
+  /** Aborted when the server stops. */
+  readonly closing: AbortSignal;
+}
+
+/** Resolves when the connection to the pod has closed. */
 export async function forward(
-  target: StreamingTarget,
+  { target, timers, closing }: ForwardingParts,
   request: PortRequest,
   { data, error }: ForwardedStreams,
-  signal: AbortSignal,
 ): Promise<void> {
   const gone = new AbortController();
   data.once("close", () => gone.abort());
   error.resume();
   try {
-    const remote = await target.connect(request, AbortSignal.any([signal, gone.signal]));
-    await join(data, remote);
+    const remote = await target.connect(request, AbortSignal.any([closing, gone.signal]));
+    const stop = addAbortListener(closing, () => remote.destroy());
+    joinStreams(data, remote, { timers });
+    if (!remote.destroyed) await new Promise((resolve) => remote.once("close", resolve));
+    stop[Symbol.dispose]();
+    if (remote.errored instanceof ConnectFailure) throw remote.errored;
     error.end();
   } catch (failure) {
-    const why = failure instanceof Error ? failure.message : String(failure);
-    error.end(
-      `an error occurred forwarding to port ${request.port} of pod ${request.namespace}/${request.pod}: ${why}`,
-    );
+    const { namespace, pod, port } = request;
+    error.end(`an error occurred forwarding to port ${port} of pod ${namespace}/${pod}: ${messageOf(failure)}`);
     if (data.writable) data.end();
     data.resume();
   }
-}
-
-/** @throws the error that broke the connection to the pod */
-async function join(client: Duplex, remote: Duplex): Promise<void> {
-  let failure: Error | undefined;
-  remote.on("error", (error) => (failure = error));
-  client.on("error", () => remote.destroy());
-  client.once("close", () => {
-    // After a clean end, pending data may still be flushed to the pod.
-    if (!(client.readableEnded && client.writableFinished)) remote.destroy();
-  });
-  remote.once("close", () => {
-    if (client.writable) client.end();
-  });
-  client.pipe(remote);
-  remote.pipe(client);
-  if (!remote.closed) await once(remote, "close");
-  if (failure !== undefined) throw failure;
 }

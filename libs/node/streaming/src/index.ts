@@ -1,3 +1,7 @@
-export * from "./internal.ts";
-// These take the place of the exports of the same names above.
-export { createStreamingServer } from "./compat/platform.ts";
+export { SpdyConnection } from "./spdy/spdy-connection.ts";
+export { SpdyError } from "./spdy/spdy-error.ts";
+export type { SpdyStream } from "./spdy/spdy-stream.ts";
+export { createStreamingServer } from "./streaming-server.ts";
+export type { StreamingServerOptions } from "./streaming-server.ts";
+export { ConnectFailure, StreamRefused } from "./streaming-target.ts";
+export type { CommandRequest, CommandStreams, PortRequest, StreamingTarget, TerminalSize } from "./streaming-target.ts";

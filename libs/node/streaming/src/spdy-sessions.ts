@@ -1,18 +1,15 @@
 // Commands and port forwarding over SPDY/3.1, on an upgraded socket or tunneled through a WebSocket.
 import type { Duplex } from "node:stream";
-import type { Timers } from "@triarch/base";
 import { runCommand } from "./command-session.ts";
-import { forward } from "./forwarding.ts";
+import { forward, type ForwardingParts } from "./forwarding.ts";
 import { SpdyConnection, type SpdyConnectionOptions } from "./spdy/spdy-connection.ts";
 import type { SpdyStream } from "./spdy/spdy-stream.ts";
 import type { SessionWatch } from "./session-watch.ts";
 import { StreamGroup } from "./stream-groups.ts";
 import { portOf } from "./streaming-paths.ts";
-import type { CommandRequest, PortRequest, StreamingTarget } from "./streaming-target.ts";
+import type { CommandRequest, PortRequest } from "./streaming-target.ts";
 
-export interface SessionParts {
-  readonly target: StreamingTarget;
-  readonly timers: Timers;
+export interface SessionParts extends ForwardingParts {
   readonly watch: SessionWatch;
   /** Aborted when the client is gone or the server stops. */
   readonly signal: AbortSignal;
@@ -68,15 +65,14 @@ function streamTypes(request: CommandRequest, protocol: string): readonly string
 
 /** Each pair of streams with the same request id is one connection to the port that they name. */
 export async function spdyPorts(parts: SessionParts, transport: Duplex, pod: Omit<PortRequest, "port">): Promise<void> {
-  const { target, timers, signal } = parts;
   const pairs = new Map<string, StreamGroup>();
   const begin = (id: string, port: number): StreamGroup => {
-    const pair = new StreamGroup(["data", "error"], timers);
+    const pair = new StreamGroup(["data", "error"], parts.timers);
     pairs.set(id, pair);
     pair.complete
       .then((streams) => {
         const ends = { data: streams.get("data") as SpdyStream, error: streams.get("error") as SpdyStream };
-        return forward(target, { ...pod, port }, ends, signal);
+        return forward(parts, { ...pod, port }, ends);
       })
       .catch(() => undefined)
       .finally(() => pairs.delete(id));

@@ -5,8 +5,9 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Socket } from "node:net";
 import type { Clock, Timers } from "@triarch/base";
+import { closeWhenSilent, withoutCloseTimeout } from "@triarch/net";
 import type { WithPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { createWebSocketStream, type WebSocket, WebSocketServer } from "ws";
 import { spdyCommand, spdyPorts, type SessionParts } from "./spdy-sessions.ts";
 import { SessionWatch } from "./session-watch.ts";
@@ -34,8 +35,6 @@ export interface StreamingServer {
 
 const sessionsMaxDefault = 512;
 const idleTimeoutMsDefault = 4 * 60 * 60_000;
-/** After the exit is reported, the client has this long to close the connection. */
-const lingerMs = 5_000;
 /** A larger WebSocket message ends the session. */
 const messageBytesMax = 16 * 1024 * 1024;
 
@@ -52,6 +51,7 @@ type Session = (parts: SessionParts) => Promise<void>;
 
 export function createStreamingServer(options: StreamingServerOptions, { platform }: WithPlatform): StreamingServer {
   const webSockets = new WebSocketServer({
+    ...withoutCloseTimeout,
     noServer: true,
     maxPayload: messageBytesMax,
     perMessageDeflate: false,
@@ -83,11 +83,11 @@ export function createStreamingServer(options: StreamingServerOptions, { platfor
     const signal = AbortSignal.any([gone.signal, closing.signal]);
     const watch = new SessionWatch({ clock, timers, idleTimeoutMs, onIdle: () => socket.destroy() });
     try {
-      await session({ target: options.target, timers, watch, signal });
-      await linger(socket, timers);
+      await session({ target: options.target, timers, watch, signal, closing: closing.signal });
     } finally {
       watch.stop();
     }
+    await untilClientCloses(socket, timers);
   };
 
   return {
@@ -144,6 +144,8 @@ async function openWebSocket(
   });
   if (opened === undefined) throw new Error("the handshake failed");
   opened.on("error", () => opened.terminate());
+  // `ws` ends the socket only after the client's close frame, when the client has all that it wants.
+  socket.once("finish", () => socket.destroy());
   if (wanted.kind === "command") return (parts) => webSocketCommand(parts, opened, wanted.request, protocol);
   if (protocol !== tunnelProtocol) {
     return (parts) => webSocketPorts(parts, opened, wanted.pod, { ports: wanted.ports, protocol });
@@ -195,17 +197,11 @@ function listOf(header: string | string[] | undefined): readonly string[] {
   );
 }
 
-/** Lets the last message arrive: waits for the client to close, and closes the socket after a timeout. */
-async function linger(socket: Duplex, timers: Timers): Promise<void> {
-  if (socket.closed) return;
-  await new Promise<void>((resolve) => {
-    const timer = timers.after(lingerMs, () => socket.destroy());
-    socket.once("close", () => {
-      timer.cancel();
-      resolve();
-    });
-    socket.resume();
-  });
+/** Only the client's close shows that it has everything. Its remaining input is discarded. */
+async function untilClientCloses(socket: Duplex, timers: Timers): Promise<void> {
+  if (socket.destroyed) return;
+  closeWhenSilent([socket.resume()], { timers });
+  await new Promise((resolve) => socket.once("close", resolve));
 }
 
 function sendRejection(socket: Duplex, error: unknown): void {

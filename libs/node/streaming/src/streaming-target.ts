@@ -44,8 +44,13 @@ export interface StreamingTarget {
   checkPod(request: Omit<PortRequest, "port">): Promise<void>;
   /** Resolves when the command has ended and all of its output was written; it does not end the streams. */
   run(request: CommandRequest, streams: CommandStreams): Promise<{ readonly exitCode: number }>;
-  /** Connects to a pod's port. @throws Error whose message is shown to the client */
+  /** Connects to a pod's port. The signal cancels only the attempt. @throws Error whose message is shown to the client */
   connect(request: PortRequest, signal: AbortSignal): Promise<Duplex>;
+}
+
+/** Destroys a connection that `connect` returned before it knew that the port cannot be reached. */
+export class ConnectFailure extends Error {
+  override readonly name = "ConnectFailure";
 }
 
 /** Streaming cannot start. The client gets an ordinary HTTP error response. */

@@ -1,4 +1,5 @@
 // Commands and forwarded ports over a WebSocket's channels.
+import { finished } from "node:stream/promises";
 import type { WebSocket } from "ws";
 import { ChannelSocket } from "./channel-socket.ts";
 import { runCommand } from "./command-session.ts";
@@ -15,7 +16,7 @@ export async function webSocketCommand(
   protocol: string,
 ): Promise<void> {
   const all = new ChannelSocket(socket, protocol, () => watch.moved());
-  watch.pingWith(() => socket.ping());
+  watch.pingWith(() => all.ping());
   const wanted = <T>(isWanted: boolean, number: number, use: (number: number) => T): T | undefined =>
     isWanted ? use(number) : undefined;
   const open = (number: number) => all.channel(number);
@@ -33,17 +34,18 @@ export async function webSocketCommand(
 
 /** Each port has a data channel and an error channel. Both start with the port number in little-endian order. */
 export async function webSocketPorts(
-  { target, signal, watch }: SessionParts,
+  parts: SessionParts,
   socket: WebSocket,
   pod: Omit<PortRequest, "port">,
   { ports, protocol }: { readonly ports: readonly number[]; readonly protocol: string },
 ): Promise<void> {
-  const all = new ChannelSocket(socket, protocol, () => watch.moved());
-  watch.pingWith(() => socket.ping());
-  const forwarded = ports.map((port, i) => {
-    const ends = { data: all.channel(2 * i), error: all.channel(2 * i + 1) };
+  const all = new ChannelSocket(socket, protocol, () => parts.watch.moved());
+  parts.watch.pingWith(() => all.ping());
+  const forwarded = ports.map(async (port, i) => {
+    const ends = { data: all.portChannel(2 * i), error: all.channel(2 * i + 1) };
     for (const end of [ends.data, ends.error]) end.write(Buffer.of(port & 0xff, port >> 8));
-    return forward(target, { ...pod, port }, ends, signal);
+    await forward(parts, { ...pod, port }, ends);
+    await Promise.allSettled([ends.data, ends.error].map((end) => finished(end, { readable: false })));
   });
   await Promise.all(forwarded);
   socket.close(1000);

@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { constants, createDeflate } from "node:zlib";
 import t, { type Test } from "tap";
 import { seededRng } from "@triarch/base";
-import { SpdyConnection, SpdyError, type SpdyStream } from "../src/internal.ts";
+import { SpdyConnection, SpdyError, type SpdyStream } from "../src/index.ts";
 import { dictionary } from "../src/spdy/dictionary.ts";
 import { controlFrame, dataHead, FrameReader, frameTypes, type FrameEvent } from "../src/spdy/frames.ts";
 import { HeaderReader, HeaderWriter } from "../src/spdy/headers.ts";

@@ -1,10 +1,12 @@
 // Commands and ports over WebSockets, with a real client library: channels, exits, rejections and limits.
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";
+import { Duplex, PassThrough } from "node:stream";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
-import { FakeClock } from "@triarch/time";
-import type { CommandRequest, CommandStreams, TerminalSize } from "../src/internal.ts";
+import { endedSilenceMs } from "@triarch/net";
+import { FakeClock, waitFor } from "@triarch/test-support";
+import type { CommandRequest, CommandStreams, TerminalSize } from "../src/index.ts";
 import { startTestKubelet } from "./support/test-kubelet.ts";
 
 const all = "/exec/default/p/c?command=x&input=1&output=1&error=1";
@@ -206,4 +208,58 @@ t.test("ports without SPDY: two channels per port, the port first", async (t) =>
   t.equal(got.get(0)?.toString("utf8", 2), "hello");
   t.equal(got.get(3)?.readUInt16LE(0), 1);
   t.match(got.get(3)?.toString("utf8", 2), /error occurred forwarding to port 1 of pod default\/p: nobody listens/);
+});
+
+t.test("a finished session waits for its reader, and is released only by long silence", async (t) => {
+  for (const [silentMs, code] of [
+    [endedSilenceMs / 2, 1000],
+    [endedSilenceMs * 2, undefined],
+  ] as const) {
+    const clock = new FakeClock();
+    const exit = Promise.withResolvers<{ exitCode: number }>();
+    const at = await startTestKubelet(t, { run: () => exit.promise }, { timers: clock, clock, sessionsMax: 1 });
+    const { socket, closed } = await open(t, at, all, "v5.channel.k8s.io");
+    socket.pause();
+    exit.resolve({ exitCode: 0 });
+    const isHeld = async (): Promise<boolean> => {
+      const other = new WebSocket(`ws://${at}${all}`);
+      return once(other, "open").then(
+        () => Boolean(other.close()),
+        () => true,
+      );
+    };
+    await isHeld();
+    await clock.pass(silentMs);
+    t.equal(await isHeld(), code !== undefined, `after ${silentMs} ms`);
+    socket.resume();
+    const closedWith = await closed;
+    if (code !== undefined) t.equal(closedWith, code);
+  }
+});
+
+t.test("a port's data is delivered after the client has closed, and a reset is no error", async (t) => {
+  const broken = new PassThrough();
+  const mayRead = Promise.withResolvers<void>();
+  let receivedBytes = 0;
+  const pod = new Duplex({
+    read: () => undefined,
+    write(chunk: Buffer, _encoding, done) {
+      receivedBytes += chunk.length;
+      void mayRead.promise.then(() => done());
+    },
+  });
+  const at = await startTestKubelet(t, { connect: async ({ port }) => (port === 1 ? pod : broken) });
+  const uploader = await open(t, at, "/portForward/default/p?port=1", "v4.channel.k8s.io");
+  for (let i = 0; i < 4; i++) uploader.send(0, "x".repeat(100_000));
+  uploader.socket.close();
+  await uploader.closed;
+  mayRead.resolve();
+  await waitFor(() => pod.closed, { what: "the end of the upload" });
+  t.same([receivedBytes, pod.writableFinished], [400_000, true]);
+
+  const { bytes, closed, send, socket } = await open(t, at, "/portForward/default/p?port=2", "v4.channel.k8s.io");
+  send(0, "echo");
+  while (bytes.get(0)?.length !== 6) await once(socket, "message");
+  broken.destroy(new Error("read ECONNRESET"));
+  t.same([await closed, bytes.get(1)?.length], [1000, 2], "the error channel has only the port's number");
 });

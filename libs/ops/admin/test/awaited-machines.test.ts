@@ -1,6 +1,6 @@
 import t from "tap";
 import { microTimeText } from "@triarch/apimachinery";
-import type { KubeClient, ResourceRef } from "@triarch/client/internal";
+import type { KubeClient, ResourceRef } from "@triarch/client";
 import { holderAnnotation, holderLease, type HolderRecord } from "@triarch/failover";
 import { systemPlatform } from "@triarch/platform";
 import { problemLine } from "../src/cluster/problem.ts";
@@ -72,10 +72,9 @@ t.test("the taint is advised only where it moves a pod, and reported when it is 
     failoverProblems([{ name: "n", ready: false, ...node } as NodeStatus])
       .map(problemLine)
       .join();
-  const lost = (message: string) => lines({ failover: { stage: "NoProof", message } });
-  t.notMatch(lost("a/b must wait for this machine, which has the data; a/c can run only on this machine"), /taint/);
-  t.match(lost("a/b cannot move, because its guard was starting"), /kubectl taint node n/);
-  t.match(lost("a/b may still run there, so no successor starts"), /kubectl taint node n/);
+  const lost = (isBlocked: boolean) => lines({ failover: { stage: "NoProof", message: "a/b waits", isBlocked } });
+  t.notMatch(lost(false), /taint/);
+  t.match(lost(true), /kubectl taint node n/);
   t.equal(lines({ isOutOfService: true }), "");
   t.match(
     lines({ isOutOfService: true, ready: true }),

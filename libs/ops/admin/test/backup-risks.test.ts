@@ -10,11 +10,9 @@ function remedyFor(leader: object | undefined): string | undefined {
   return risks.find(({ code }) => code === "recoveryKeyNotExported")?.remedy;
 }
 
-t.test("the remedy for a recovery key names the upgrade only while the servers report no key", async (t) => {
+t.test("a recovery key is a risk until it is exported", async (t) => {
   const remedy = "run `triarch recovery-key export FILE`, and keep that file off the servers";
-  const afterUpgrade = `${remedy}; servers of 0.3.0 need \`triarch upgrade\` first`;
-  t.equal(remedyFor(undefined), afterUpgrade);
-  t.equal(remedyFor({}), afterUpgrade);
+  t.equal(remedyFor(undefined), remedy);
   t.equal(remedyFor({ recoveryKey: { isExported: false } }), remedy);
   t.equal(remedyFor({ recoveryKey: { isExported: true } }), undefined);
 });

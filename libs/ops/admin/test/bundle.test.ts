@@ -3,9 +3,9 @@ import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { writeSupportBundle } from "@triarch/admin/internal";
-import { asFirstServer, hostPaths, writeHostSpec } from "@triarch/host-files/internal";
-import { runCommand } from "@triarch/machine/internal";
+import { writeSupportBundle } from "@triarch/admin";
+import { asFirstServer, hostPaths, writeHostSpec } from "@triarch/host-files";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { redact } from "../src/bundle/redact.ts";
 

@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { checkMove, type MoveCheckOptions } from "@triarch/admin/internal";
+import { checkMove, type MoveCheckOptions } from "@triarch/admin";
 import type { JsonObject } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { mergeSettings, parseSettings } from "@triarch/host-files/internal";
-import { settingNames } from "@triarch/host-plan";
+import { mergeSettings, parseSettings } from "@triarch/host-files";
+import { settingNames } from "@triarch/plans";
 import {
   Inventory,
   k3sFlagsOfFiles,
@@ -163,7 +163,8 @@ t.test("k3s needs no config.yaml, and reads the registries.yaml beside it", asyn
 t.test("the service's flags follow those of k3s's file", async (t) => {
   const folder = t.testdir({ "config.yaml": "https-listen-port: 7443\ntls-san: [a.example, new.example]\n" });
   const files = await readConfigurationFiles({ k3sConfig: join(folder, "config.yaml") }, { platform });
-  const args = `server --https-listen-port 7443 --tls-san a.example --https-listen-port 8443 --cluster-cidr 10.2.0.0/16 --disable servicelb
+  const args =
+    `server --https-listen-port 7443 --tls-san a.example --https-listen-port 8443 --cluster-cidr 10.2.0.0/16 --disable servicelb
     --kube-apiserver-arg admission-control-config-file=/psa.yaml`.split(/\s+/);
   const metadata = { name: "n1", annotations: { "k3s.io/node-args": JSON.stringify(args) } };
   t.strictSame(settingsOf(withCluster(files, inventoryOf({ apiVersion: "v1", kind: "Node", metadata })).outcomes), {

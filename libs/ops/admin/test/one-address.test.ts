@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import t from "tap";
-import { renderKubeconfig } from "@triarch/client/internal";
+import { renderKubeconfig } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { backendsOf } from "../src/proxy/membership.ts";
-import { startProxy } from "../src/internal.ts";
+import { startProxy } from "../src/index.ts";
 import { virtualIpProblems } from "../src/status/virtual-ip.ts";
 
 t.test("the proxy drops a former member, and keeps an address that never was one", async (t) => {

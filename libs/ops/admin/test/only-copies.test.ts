@@ -1,6 +1,6 @@
 import t from "tap";
 import { localPath } from "@triarch/apimachinery";
-import type { KubeClient, ResourceRef } from "@triarch/client/internal";
+import type { KubeClient, ResourceRef } from "@triarch/client";
 import { leftClaimsNote } from "../src/members/left-claims.ts";
 import { fillingClaimsOf, fillingProblems } from "../src/status/filling-claims.ts";
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
-import { hasCommand, runCommand } from "@triarch/machine/internal";
+import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { losesLargePackets } from "../src/doctor/path-mtu.ts";
 

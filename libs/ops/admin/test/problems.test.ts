@@ -5,7 +5,7 @@ import {
   type RolloutStatus,
   type RotatedKey,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { problemLine } from "../src/cluster/problem.ts";
 import type { StatusFacts } from "../src/status/facts.ts";
 import type { MemberStatus } from "../src/status/members.ts";
@@ -65,12 +65,12 @@ const healthy: StatusFacts = {
   machine: { root: "/data", command: "server", isSupervised: true, processes: [], overdueCertificates: 0 },
   members: members("leader", "follower", "follower"),
   reports: names.map((name) => report(name)),
-  outdated: [],
   api,
   backups: undefined,
   failedReads: [],
 };
 const third = (change: Partial<HostReport>) => ({ reports: [report("s1"), report("s2"), report("s3", change)] });
+const versioned = (...versions: string[]) => names.map((name, i) => report(name, { version: versions[i]! }));
 const rollout = (phase: RolloutStatus["phase"], turn?: string) => ({
   api: {
     ...api,
@@ -92,7 +92,22 @@ const node = { name: "a1", ready: false, internalIp: "", podCidr: "", runtime: "
 
 const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
   "a healthy cluster": [{}],
-  "servers of 0.2.0": [{ reports: [], outdated: names }],
+  "servers without reports": [{ reports: [] }],
+  "a server that is one minor version ahead": [{ reports: versioned("0.6.0-dev", "0.6.0", "0.7.0-dev") }],
+  "hosts that are two behind": [
+    {
+      reports: versioned("0.7.0", "0.7.0", "0.5.0"),
+      api: {
+        ...api,
+        agents: [
+          { ...agent, version: "0.5.1" },
+          { ...agent, name: "a2", version: "0.9.0" },
+        ],
+      },
+    },
+    /^versionSkew s3 runs 0.5.0, .* behind 0.7.0, and is rejected; on s3, install each minor version/,
+    /^versionSkew a1 runs 0.5.1/,
+  ],
   "two leaders": [{ members: members("leader", "leader", "follower") }, /^split .*s1 and s2 each lead/],
   "two stores, without reports": [
     {
@@ -139,7 +154,14 @@ const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
     { api: { ...api, agents: [{ ...agent, problems: ["rules fail"] }] } },
     /^hostFailing a1: rules fail; /,
   ],
-  "a node that is not ready": [{ api: { ...api, nodes: [node] } }, /^nodeNotReady node a1/],
+  "a node that is not ready": [
+    { api: { ...api, nodes: [{ ...node, runtime: "docker://28" }] } },
+    /^nodeNotReady node a1 is not ready; run `triarch doctor`/,
+  ],
+  "a moved node without a host": [
+    { api: { ...api, nodes: [{ ...node, runtime: "" }] } },
+    /^nodeNotReady .*`--name a1`/,
+  ],
   "a node without a network": [
     { api: { ...api, nodes: [{ ...node, networkProblem: "no CNI" }] } },
     /^nodeNotReady node a1 is not ready: no CNI$/,
@@ -148,10 +170,6 @@ const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
   "a rejected change": [rollout("Rejected"), /^rolloutFailed .*rejected: why; /],
   "a server that restarts in its turn": [{ ...restarting, ...rollout("Progressing", "s3") }],
   "a rollout that waits": [{ ...restarting, ...rollout("Progressing") }, /^rolloutStuck .*member remove s3/],
-  "a rollout that waits for 0.2.0": [
-    { reports: [report("s1"), report("s2")], outdated: ["s3"], ...rollout("Progressing") },
-    /^rolloutStuck .*s3; it runs 0.2.0/,
-  ],
   "a held rotation of Secrets": [held("secrets"), /^rotationHeld .*phase issue.*`triarch secrets-encryption rotate`/],
   "a held rotation of tokens": [held("service-account"), /^rotationHeld .*`triarch certs rotate-service-account-key`/],
   "a held rotation of CAs": [held("ca", "peer-ca"), /^rotationHeld .*`triarch certs rotate-ca ca peer-ca`/],

@@ -11,8 +11,8 @@ const open: OpenPorts = {
   interfaces: new Map(Object.entries({ "203.0.113.5": "eth0", "2001:db8::5": "eth0", "192.0.2.11": "eth1" })),
   hostAddress: "192.0.2.11",
   listeners: [
-    { owner: "master", protocol: "TCP", address: "192.0.2.11", port: 2379 },
-    { owner: "master", protocol: "TCP", address: "0.0.0.0", port: 6443 },
+    { owner: "apiserver", protocol: "TCP", address: "192.0.2.11", port: 2379 },
+    { owner: "apiserver", protocol: "TCP", address: "0.0.0.0", port: 6443 },
     { owner: "kube-proxy", protocol: "TCP", address: "::", port: 10_256 },
   ],
   frontends: [ingress, { ...ingress, kind: "externalIP", addresses: ["198.51.100.1"] }],

@@ -1,6 +1,8 @@
 import t from "tap";
 import { resourcesWithNewUses } from "@triarch/api";
-import { ApiError, type KubeClient } from "@triarch/client/internal";
+import { ApiError, type KubeClient } from "@triarch/client";
+import { systemPlatform } from "@triarch/platform";
+import { previousVersion } from "../src/lifecycle/previous-version.ts";
 import { findRollbackObstacles } from "../src/lifecycle/rollback-check.ts";
 import { releaseWarnings } from "../src/status/served-release.ts";
 
@@ -40,7 +42,10 @@ t.test("the check names each object that needs the current release, and no other
     ],
     devicetaintrules: 404,
   });
-  const { kubernetes, obstacles, hiddenKinds } = await findRollbackObstacles(client);
+  const { kubernetes, obstacles, hiddenKinds } = await findRollbackObstacles(client, {
+    triarch: "0.5.0",
+    kubernetes: "1.36",
+  });
   t.equal(kubernetes, "1.36");
   t.strictSame(hiddenKinds, ["DeviceTaintRule"]);
   t.strictSame(obstacles.map(({ namespace, name, fields }) => `${namespace}/${name} ${fields.join()}`).toSorted(), [
@@ -54,8 +59,53 @@ t.test("the check names each object that needs the current release, and no other
   ]);
 });
 
+t.test("the check names each restriction that the previous version would ignore", async (t) => {
+  const ranges = { "service.beta.kubernetes.io/load-balancer-source-ranges": "10.0.0.0/8" };
+  const balancer = (name: string, metadata: object, more: object = {}) => ({
+    metadata: { name, ...metadata },
+    spec: { type: "LoadBalancer", ...more },
+  });
+  const client = clientOf({
+    pods: [named("signed", { spec })],
+    clusters: [named("cluster", { spec: { settings: { "anonymous-auth": "false", "traefik-image": "", zone: "a" } } })],
+    nodepools: [named("pool", { status: { machines: [{ name: "a" }, { name: "b", keptFor: ["shop/data"] }] } })],
+    ingresses: [
+      named("plain", { spec: { ingressClassName: "traefik" } }),
+      { metadata: { name: "hidden", labels: { "triarch.dev/nginx-restriction": "true" } } },
+      named("nginx", { spec: { ingressClassName: "triarch-nginx" } }),
+    ],
+    services: [
+      balancer("annotated", { annotations: ranges }),
+      balancer("both", { annotations: ranges }, { loadBalancerSourceRanges: ["10.0.0.0/8"] }),
+      balancer("pooled", { labels: { "svccontroller.k3s.cattle.io/lbpool": "inner" } }),
+      balancer("internal", { annotations: ranges }, { type: "ClusterIP" }),
+    ],
+    nodes: [named("n1", {}), { metadata: { name: "n2", labels: { "svccontroller.k3s.cattle.io/enablelb": "true" } } }],
+  });
+  const { version, kubernetes, obstacles } = await findRollbackObstacles(client, previousVersion);
+  t.strictSame([version, kubernetes], ["0.6.0", "1.37"]);
+  t.strictSame(
+    obstacles.map(({ kind, name, fields }) => `${kind} ${name} ${fields.join()}`),
+    [
+      "Cluster cluster spec.settings.anonymous-auth",
+      "NodePool pool status.machines[1].keptFor",
+      "Ingress hidden metadata.labels[triarch.dev/nginx-restriction]",
+      "Ingress nginx spec.ingressClassName: triarch-nginx",
+      "Service annotated metadata.annotations[service.beta.kubernetes.io/load-balancer-source-ranges]",
+      "Service pooled metadata.labels[svccontroller.k3s.cattle.io/lbpool]",
+      "Node n2 metadata.labels[svccontroller.k3s.cattle.io/enablelb]",
+    ],
+    "and not the pod, because both versions serve one Kubernetes release",
+  );
+});
+
+t.test("the previous version is the minor version before this one", async (t) => {
+  const minor = Number(systemPlatform.version.split(".")[1]);
+  t.equal(previousVersion.triarch, `0.${minor - 1}.0`);
+});
+
 t.test("the check fails for what it cannot read, and needs no Secrets", async (t) => {
-  await t.rejects(findRollbackObstacles(clientOf({ pods: 403 })), /cannot list pods/);
+  await t.rejects(findRollbackObstacles(clientOf({ services: 403 }), previousVersion), /cannot list services/);
   t.notOk(resourcesWithNewUses().some(({ resource }) => resource === "secrets"));
 });
 

@@ -1,6 +1,6 @@
 import t from "tap";
-import type { RotationProgress } from "@triarch/host-plan";
-import type { ClusterObject } from "@triarch/objects";
+import type { RotationProgress } from "@triarch/plans";
+import type { ClusterObject } from "@triarch/cluster-api";
 import { droppedRotation, followedRotation, unfinishedRotation } from "../src/cluster/rotation-turn.ts";
 
 const state = (id: string, phase: RotationProgress["phase"]): RotationProgress => ({ id, keys: ["secrets"], phase });

@@ -10,9 +10,7 @@ t.test("each pair is shown once, also if only one of them has measured it", asyn
   t.strictSame(timingWarnings(members), []);
 });
 
-t.test("the timing does not fit a very long round trip, or an earlier release at a distance", async (t) => {
-  const old = (name: string) => ({ name, roundTripsMs: null });
+t.test("the timing does not fit a very long round trip", async (t) => {
   t.match(timingWarnings([{ name: "s1", roundTripsMs: { s2: 620 } }, { name: "s2" }]), [/400 ms.* s1 to s2 620 ms/]);
-  t.match(timingWarnings([s1, s2, old("s3")]), [/^the release on s3 has the timing of a LAN/]);
-  t.strictSame(timingWarnings([s1, old("s2")]), [], "on a LAN it fits");
+  t.strictSame(timingWarnings([s1, s2]), []);
 });

@@ -1,9 +1,8 @@
 import t from "tap";
-import { MemberAccess, type ClusterView } from "@triarch/access/internal";
+import { type ClusterView, MemberAccess, recordOf, recordSecret } from "@triarch/cluster-api";
 import type { Secret } from "@triarch/apimachinery";
 import { systemTimers, type Timers } from "@triarch/base";
-import { ApiError, TransportError, type KubeClient } from "@triarch/client/internal";
-import { recordOf, recordSecret } from "@triarch/enrollment";
+import { ApiError, TransportError, type KubeClient } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { OperationError } from "@triarch/reporting";
 import { removeHostObjects } from "../src/members/server-members.ts";

@@ -8,7 +8,7 @@ import {
   type Node,
   type PersistentVolume,
 } from "@triarch/apimachinery";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { readVolumeProblems } from "../src/status/volume-problems.ts";
 import { planAcceptance, type AcceptanceFacts } from "../src/volumes/acceptance-plan.ts";
 

@@ -1,26 +1,15 @@
-export {
-  Catalog,
-  type Point,
-  type RecoveryFile,
-  type RestorableWindow,
-  type Snapshot,
-  type StoredFile,
-} from "./catalog/catalog.ts";
+export { Catalog, type Point, type RecoveryFile, type RestorableWindow, type Snapshot } from "./catalog/catalog.ts";
 export { follows, headsOf, historiesOf, type History } from "./catalog/histories.ts";
-export { describeRewind, rewindsOf, type Rewind } from "./catalog/rewinds.ts";
-export { clusterOfSeries, historyOfSeries, parseSnapshotName, type SavedSnapshot } from "./catalog/names.ts";
-export { BackupController } from "./controller/backup-controller.ts";
+export { describeRewind, rewindsOf } from "./catalog/rewinds.ts";
+export { clusterOfSeries, historyOfSeries, parseSnapshotName } from "./catalog/names.ts";
 export { backupExtension, type BackupSettings } from "./controller/backup-extension.ts";
-export { backupLimitsDefault } from "./controller/backup-store.ts";
-export type { BackupLimits, BackupStore, Installation, StoreSnapshot } from "./controller/backup-store.ts";
-export { registerBackupMetrics } from "./controller/metrics.ts";
+export type { BackupLimits } from "./controller/backup-store.ts";
 export { isQuietKey } from "./format/change-buffer.ts";
 export { sealingKeyName, type RecoveryContent } from "./format/recovery-file.ts";
 export { clockSkewMsMax, nextDueMs } from "./policy/due.ts";
 export {
   backupKeyPrefix,
   backupKeys,
-  decodeLast,
   encodeRecord,
   lastSnapshotKey,
   policyStateOf,
@@ -31,7 +20,6 @@ export type {
   DestinationRecord,
   DrillRecord,
   GapRecord,
-  HistoryOrigin,
   LastSnapshot,
   LeaderRecord,
   PolicyState,
@@ -45,7 +33,20 @@ export { basesFor, catalogOfCluster, type RestoreTarget } from "./replay/choose-
 export { catalogOfHistory, chooseHistory, historiesIn, type HistoryChoice } from "./replay/choose-history.ts";
 export { ArchiveError } from "./replay/errors.ts";
 export { ArchiveReader, type ChangeSource } from "./replay/file-reader.ts";
-export { readChanges, type ArchivedChange, type ReachedPoint } from "./replay/read-changes.ts";
+export { readChanges, type ReachedPoint } from "./replay/read-changes.ts";
 export { PointWriter } from "./replay/write-point.ts";
-export { bucketArchive, directoryArchive, listDirectory, savedSnapshots } from "./storage/archive-folder.ts";
-export type { ArchiveFolder } from "./storage/archive-folder.ts";
+export { bucketArchive, directoryArchive, listDirectory } from "./storage/archive-folder.ts";
+export { ageDecrypter, ageEncrypter, generateAgeKey, readIdentities, recipientsOf } from "./io/age.ts";
+export { bundleArchive, type Attachments } from "./io/archives.ts";
+export { readBundle, type BundleDescription } from "./io/bundle-files.ts";
+export { BackupError } from "./io/errors.ts";
+export { gzipped, syncPath, writeChunks, type Chunks, type WriteLimits } from "./io/files.ts";
+export { isTransientKeyFile } from "./io/key-file.ts";
+export { openS3Folder } from "./io/open-s3.ts";
+export { cipherOf, encrypterOf, protectionOf, type Protection } from "./io/protection.ts";
+export { withoutReplacedKeys, type RecoveryRecipient } from "./io/replaced-keys.ts";
+export { commitReplacement, finishReplacement, keptFolders, replacementPaths } from "./io/replacement.ts";
+export { isS3Url, s3Addressings, type S3Location } from "./io/s3-location.ts";
+export { largeTemporaryDirectory } from "./io/scratch.ts";
+export { readSnapshotKey } from "./io/sealed.ts";
+export { chunksOf, unpackSnapshot, type UnpackedSnapshot, type UnpackOptions } from "./io/unpack.ts";

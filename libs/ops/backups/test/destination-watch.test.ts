@@ -1,7 +1,7 @@
 // Which files of other writers end a history. The watch is the same for a directory and a bucket.
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { Catalog } from "../src/catalog/catalog.ts";
 import { noticeName } from "../src/catalog/history-names.ts";
 import { segmentName, snapshotName } from "../src/catalog/names.ts";

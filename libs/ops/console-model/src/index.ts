@@ -1,4 +1,4 @@
-export { describeAction, type Action, type ActionDescription, type CommandContext } from "./actions.ts";
+export { describeAction, type Action, type CommandContext } from "./actions.ts";
 export { diffCommand, historyCommand, pointOptionsOf, previewCommand } from "./backup-commands.ts";
 export type { PointOptions } from "./backup-commands.ts";
 export { commandLine } from "./command-line.ts";

@@ -1,1 +1,1 @@
-export { startConsole, type ConsoleOptions, type RunningConsole } from "./server/start-console.ts";
+export { startConsole, type ConsoleOptions } from "./server/start-console.ts";

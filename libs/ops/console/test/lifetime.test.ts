@@ -1,7 +1,7 @@
 import t from "tap";
 import { systemTimers } from "@triarch/base";
 import { OperationError } from "@triarch/reporting";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { Jobs, type JobContext } from "../src/actions/jobs.ts";
 import { cachedRead, SharedResource } from "../src/cluster/lifetime.ts";
 

@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import t from "tap";
 import { WebSocket } from "ws";
 import { sessionRejectedCode, socketProtocol } from "@triarch/console-model";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { startConsole } from "../src/index.ts";
 import { linkLifetimeMs, Sessions } from "../src/server/sessions.ts";
 

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { ConfigMap } from "@triarch/apimachinery";
 import { utf8Text, type Clock } from "@triarch/base";
-import { resourcePath, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourcePath, resourceRefs, type KubeClient } from "@triarch/client";
 import type { KeyInput, KeyOperation, KeyOutput } from "@triarch/linearizability";
 import { failureOf, Traffic } from "./traffic.ts";
 

@@ -1,9 +1,9 @@
 // Replaces the cluster's CAs under load. The change is real, so it leaves out the CA that users' kubeconfigs depend on.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { listKubeconfigs, rotateKeys } from "@triarch/admin/internal";
-import { authorityNames } from "@triarch/host-plan";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { listKubeconfigs, rotateKeys } from "@triarch/admin";
+import { authorityNames } from "@triarch/plans";
 import type { Progress } from "@triarch/reporting";
-import { mayCrossSign } from "@triarch/pki/internal";
+import { mayCrossSign } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import type { Scenario } from "./scenario.ts";
 

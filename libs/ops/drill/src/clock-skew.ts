@@ -1,4 +1,4 @@
-// The scenario `clock-skew`: one server's processes run with a wall clock that is ahead, and its master then leads.
+// The scenario `clock-skew`: one server's processes run with a wall clock that is ahead, and its server then leads.
 import { setTimeout as delay } from "node:timers/promises";
 import type { Drill, ElectedComponent, Scenario } from "./scenario.ts";
 

@@ -2,7 +2,7 @@
 // crash, because it has to give up its leadership and its clients by itself.
 import { setTimeout as delay } from "node:timers/promises";
 import { guardLeaseName, guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { guardRecordOf } from "@triarch/failover";
 import { failed, succeeded } from "./evidence.ts";
 import type { DrillCheck } from "./report.ts";

@@ -2,10 +2,9 @@
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ClusterConnection } from "@triarch/access/internal";
-import { deploymentOf, readRecoveryKey } from "@triarch/admin/internal";
-import type { SnapshotSchedule } from "@triarch/backups";
-import { cipherOf } from "@triarch/backup-io";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { deploymentOf, readRecoveryKey } from "@triarch/admin";
+import { cipherOf, type SnapshotSchedule } from "@triarch/backups";
 
 export type DrillKey =
   | { readonly kind: "found"; readonly keyFile: string | undefined }

@@ -2,15 +2,15 @@
 // the load stops and the evidence so far is returned.
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access/internal";
-import type { Namespace, Node, Pod } from "@triarch/apimachinery";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { isReady, type Namespace, type Node, type Pod } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { isLoopback } from "@triarch/host-files/internal";
-import { addressOf, virtualIpUrl } from "@triarch/host-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { isLoopback } from "@triarch/host-files";
+import { addressOf, virtualIpUrl } from "@triarch/plans";
 import { messageOf, type Progress } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { requestExample } from "@triarch/local-cluster";
+import { requestExample } from "@triarch/host";
 import { ApiLoad } from "./api-load.ts";
 import { succeeded, type Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
@@ -21,7 +21,7 @@ import type { Scenario } from "./scenario.ts";
 import { isOwnAddress } from "./server-loss.ts";
 import { Traffic } from "./traffic.ts";
 import { probeOnce } from "./url-probe.ts";
-import { isReady, Workload } from "./workload.ts";
+import { Workload } from "./workload.ts";
 
 const defaultDeadlineMs = 280_000;
 const warmUpMs = 1_500;

@@ -1,7 +1,7 @@
 // Makes the forecast for a machine before a drill takes it away, and compares it with what happens to each of its workloads.
-import { readForecast } from "@triarch/admin/internal";
+import { readForecast } from "@triarch/admin";
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { HindsightCheck } from "@triarch/forecast";
 import type { DrillCheck } from "./report.ts";
 import type { Drill } from "./scenario.ts";

@@ -1,14 +1,14 @@
 // The Drill objects: each run adds a record to the one with its name, which can also hold a schedule.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { ApiError, type KubeClient } from "@triarch/client/internal";
 import {
-  objectRefs,
-  objectsApiVersion,
-  withRecord,
+  type ClusterConnection,
   type DrillObject,
   type DrillRecord,
   type DrillSchedule,
-} from "@triarch/objects";
+  objectRefs,
+  objectsApiVersion,
+  withRecord,
+} from "@triarch/cluster-api";
+import { ApiError, type KubeClient } from "@triarch/client";
 import { OperationError } from "@triarch/reporting";
 import { figureLabels, type DrillReport, type Figure } from "./report.ts";
 

@@ -8,5 +8,4 @@ export { scenarios } from "./scenarios.ts";
 export { readThresholds } from "./thresholds.ts";
 export { type Sample } from "./traffic.ts";
 export { readDrills } from "./history.ts";
-export { readPlan } from "./plan-file.ts";
 export { scheduleDrill, unscheduleDrill, type ScheduleRequest } from "./schedule.ts";

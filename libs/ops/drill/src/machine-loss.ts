@@ -1,17 +1,16 @@
 // The scenario `machine-loss`: a node is unplugged and keeps running, which is harder than a power cut, because it has to
 // stop its StatefulSet's pod itself.
-import { longestDistanceMs, queryMembers } from "@triarch/admin/internal";
-import { guardLeaseName, guardNamespace, hostAddresses, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { longestDistanceMs, queryMembers } from "@triarch/admin";
+import { guardLeaseName, guardNamespace, hostAddresses, isReady, type Lease, type Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
 import { guardRecordOf } from "@triarch/failover";
 import { moveAllowanceMs } from "@triarch/forecast";
-import { isLoopback } from "@triarch/host-files/internal";
+import { isLoopback } from "@triarch/host-files";
 import { failed, type WorkloadKind } from "./evidence.ts";
 import { watchForecast } from "./forecast-watch.ts";
 import type { Drill, Scenario } from "./scenario.ts";
 import { isOwnAddress } from "./server-loss.ts";
 import { SingleWriter } from "./single-writer.ts";
-import { isReady } from "./workload.ts";
 
 /** After the node's lease and its time to stop: for the witnesses, and to start the pod. */
 const moveMsMax = 25_000;

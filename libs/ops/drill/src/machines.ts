@@ -1,17 +1,11 @@
 // The machines that run the cluster's processes, as a drill controls them.
-import { replaceMaster } from "@triarch/admin/internal";
+import { replaceServer } from "@triarch/admin";
 import { assertDefined } from "@triarch/base";
-import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import { requireDataDirectory, topologyOf, type ClusterPaths } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
 import type { Progress } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import {
-  injectFault,
-  machineState,
-  type ActiveFault,
-  type Fault,
-  type MachineState,
-} from "@triarch/supervisor/internal";
+import { injectFault, machineState, type ActiveFault, type Fault, type MachineState } from "@triarch/supervisor";
 import type { Target } from "./scenario.ts";
 
 export interface Machines {
@@ -48,15 +42,15 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
   const processOf = ({ component, owner }: Target): string =>
     component === "kubelet" || component === "guard" ? `${owner}-${component}` : owner;
   const targetsOf = async ({ name }: ServerEndpoint): Promise<readonly Target[]> => {
-    const { masters } = topologyOf(await requireDataDirectory(paths.root, ["local"], { platform: systemPlatform }));
-    const master = assertDefined(
-      masters.find((candidate) => candidate.name === name),
+    const { servers } = topologyOf(await requireDataDirectory(paths.root, ["local"], { platform: systemPlatform }));
+    const apiServer = assertDefined(
+      servers.find((candidate) => candidate.name === name),
       `${name} is a server`,
     );
     return [
-      { component: "master", owner: name },
-      { component: "scheduler", owner: master.scheduler.identity },
-      { component: "controller-manager", owner: master.controllerManager.identity },
+      { component: "apiserver", owner: name },
+      { component: "scheduler", owner: apiServer.scheduler.identity },
+      { component: "controller-manager", owner: apiServer.controllerManager.identity },
     ];
   };
   return {
@@ -69,7 +63,7 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
       const nodes = processes.flatMap((name) => /^(.+)-guard$/.exec(name)?.[1] ?? []);
       return nodes.map((owner) => ({ component: "guard", owner }));
     },
-    // The masters share the machine's link and its supervisor.
+    // The servers share the machine's link and its supervisor.
     loseServer: async (server) => {
       const freeze = (target: Target) =>
         injectFault(paths.root, { process: processOf(target), fault: { kind: "hang" } });
@@ -88,7 +82,7 @@ export function localMachine(paths: ClusterPaths, progress: Progress): Machines 
     inject: (target, fault) => injectFault(paths.root, { process: processOf(target), fault }),
     // It ignores the drill's signal, so that Ctrl-C does not leave the member half replaced.
     replaceMember: (name) =>
-      replaceMaster(
+      replaceServer(
         name,
         { dataDir: paths.root, deleteData: true, progress, signal: AbortSignal.timeout(180_000) },
         { platform: systemPlatform },

@@ -1,11 +1,11 @@
 // Observes the members during a drill: their roles over time, their readiness, and when they saw an election end.
 import { setTimeout as delay } from "node:timers/promises";
 import { Client } from "undici";
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import type { Clock } from "@triarch/base";
-import { connectEtcd } from "@triarch/etcd-grpc/internal";
-import type { ClientTls } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import { connectEtcd } from "@triarch/etcd-grpc";
+import type { ClientTls } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
 import { systemPlatform } from "@triarch/platform";
 import type { Role, RoleChange } from "./report.ts";
 

@@ -1,11 +1,11 @@
 // The packets that a network fault drops.
-import { advertisedApiPort } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
-import type { NetworkFault } from "@triarch/supervisor/internal";
+import { advertisedApiPort } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
+import type { NetworkFault } from "@triarch/supervisor";
 
 const portOf = (url: string): number => Number(new URL(url).port);
 
-/** Between one master and its peers, in both directions. */
+/** Between one server and its peers, in both directions. */
 export function peerTraffic(
   own: ServerEndpoint,
   servers: readonly ServerEndpoint[],

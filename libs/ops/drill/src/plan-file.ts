@@ -1,9 +1,8 @@
 // The file of `drill run --plan`: a user's own sequence of faults, and the URLs to probe meanwhile.
-import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import * as z from "zod/mini";
 import { decodeText, parseDurationMs } from "@triarch/base";
-import { readYamlFile, validate } from "@triarch/config-file/internal";
+import { readUserFile, readYamlFile, validate } from "@triarch/config-file";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import type { UrlProbe } from "./url-probe.ts";
@@ -148,7 +147,10 @@ async function probeOf(probe: z.infer<typeof probeSchema>, folder: string): Prom
     url,
     status,
     contains,
-    caPem: caFile === undefined ? undefined : decodeText(await readFile(resolve(folder, caFile))),
+    caPem:
+      caFile === undefined
+        ? undefined
+        : decodeText(await readUserFile(resolve(folder, caFile), { platform: systemPlatform })),
     intervalMs: parseDurationMs(interval) ?? 0,
     timeoutMs: parseDurationMs(timeout) ?? 0,
     failuresMax: maxFailures ?? (maxGap === undefined ? 0 : undefined),

@@ -1,6 +1,6 @@
 // Turns a user's plan into a scenario. Roles such as `leader` are looked up when their step runs.
 import { setTimeout as delay } from "node:timers/promises";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import type { ServerEndpoint } from "@triarch/plans";
 import { skewMs } from "./clock-skew.ts";
 import { apiTraffic, peerTraffic } from "./network-faults.ts";
 import type { DrillPlan, PlanFault, PlanStep } from "./plan-file.ts";
@@ -92,7 +92,7 @@ class PlanRun {
     const down = [...this.#faulty.values()].filter(Boolean).length;
     if (!this.#allowOutage && down * 2 >= drill.voterCount)
       throw new Error(`${fault} of ${server.name} would end the quorum; heal first, or set allowOutage: true`);
-    const master = { component: "master", owner: server.name } as const;
+    const apiServer = { component: "apiserver", owner: server.name } as const;
     switch (fault) {
       case "server-loss":
         return drill.loseServer(server);
@@ -103,9 +103,9 @@ class PlanRun {
         return void this.#faulty.set(server, false);
       case "partition":
       case "packet-loss":
-        return drill.inject(master, peerTraffic(server, drill.servers, fault === "partition" ? 1 : 0.1));
+        return drill.inject(apiServer, peerTraffic(server, drill.servers, fault === "partition" ? 1 : 0.1));
       default:
-        return drill.inject(master, { kind: fault });
+        return drill.inject(apiServer, { kind: fault });
     }
   }
 }

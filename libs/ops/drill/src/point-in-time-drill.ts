@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access/internal";
-import { readBackupState } from "@triarch/admin/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { readBackupState } from "@triarch/admin";
 import {
   backupKeys,
   catalogOfHistory,
@@ -15,7 +15,7 @@ import {
 } from "@triarch/backups";
 import { utf8 } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
-import { liveRows } from "@triarch/etcd-server/internal";
+import { liveRows } from "@triarch/etcd-server";
 import { durationText, messageOf } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import {
@@ -27,7 +27,7 @@ import {
   withMember,
   type OpenSnapshot,
   type SourceOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { comparableRevision, countDifferences } from "./backup-comparison.ts";
 import { findDrillKey } from "./drill-key.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";

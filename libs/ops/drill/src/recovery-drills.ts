@@ -1,12 +1,12 @@
 // Drills that rehearse a recovery on a scratch copy. The real cluster only serves one snapshot.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { AdminAccess, ClusterConnection } from "@triarch/access/internal";
+import type { AdminAccess, ClusterConnection } from "@triarch/cluster-api";
 import { assertDefined, utf8 } from "@triarch/base";
 import { messageOf } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery/internal";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { downloadSnapshot, liveMembers, newestMember, recoverCluster, withMember } from "@triarch/recovery";
+import { SupervisorClient } from "@triarch/supervisor";
 import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
 import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
 import { keysIn, lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
@@ -48,13 +48,13 @@ export async function runRecoveryDrill(
   }
 }
 
-async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnection, options: RunOptions) {
+async function rehearse({ name, masters: servers }: RecoveryDrill, access: ClusterConnection, options: RunOptions) {
   const { signal, progress } = options;
   await using copy = await ScratchCopy.create(access, options);
   const file = join(copy.folder, "snapshot.db");
   await downloadSnapshot(access, await newestMember(access), file, { signal });
   let sinceMs = performance.now();
-  await copy.restore(file, { masters, ...(await copy.survivingKeys()) });
+  await copy.restore(file, { masters: servers, ...(await copy.survivingKeys()) });
   const scratch = await copy.start();
   const acknowledged = name === "quorum-recovery" ? writeCount : 0;
   if (acknowledged > 0) {
@@ -70,7 +70,7 @@ async function rehearse({ name, masters }: RecoveryDrill, access: ClusterConnect
   return { catchUpMs, acknowledged, lostWrites: acknowledged - count, objects: expected.length, lostObjects };
 }
 
-/** Kills every master but the most recent follower, and deletes their stores. */
+/** Kills every server but the most recent follower, and deletes their stores. */
 async function writeThenLoseQuorum(scratch: AdminAccess): Promise<void> {
   const { paths } = scratch.directory;
   await withMember(scratch, await newestMember(scratch), async (client) => {

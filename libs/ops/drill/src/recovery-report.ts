@@ -1,5 +1,5 @@
 // The report of a drill that injects no fault into the real cluster. The recovery time is reported as `catchUpMs`.
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import { figureLabels, type DrillCheck, type DrillReport, type Figures, type Thresholds } from "./report.ts";
 
 export interface RecoveryRun {

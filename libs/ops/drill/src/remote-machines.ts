@@ -1,27 +1,19 @@
 // The hosts of an installed cluster, controlled through their supervisor ports with the administrator's certificate.
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import { hostAddresses, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { callPeer, type PeersResponse } from "@triarch/host/internal";
-import { isLoopback } from "@triarch/host-files/internal";
-import { addressOf, hostPort } from "@triarch/host-plan";
+import { resourceRefs } from "@triarch/client";
+import { callPeer, type PeersResponse } from "@triarch/host";
+import { isLoopback } from "@triarch/host-files";
+import { addressOf, hostPort } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import {
-  faultLeaseMs,
-  requestJson,
-  serverLossNoticeMs,
-  type FaultCall,
-  type MachineState,
-} from "@triarch/supervisor/internal";
+import { faultLeaseMs, requestJson, serverLossNoticeMs, type FaultCall, type MachineState } from "@triarch/supervisor";
 import { together, type Machines } from "./machines.ts";
-import type { Target } from "./scenario.ts";
 
-const serverComponents = ["master", "scheduler", "controller-manager", "kubelet"] as const;
+const serverComponents = ["apiserver", "scheduler", "controller-manager", "kubelet"] as const;
 const rejoinMsMax = 180_000;
 const rejoinPollMs = 500;
-const processName = ({ component }: Target): string => (component === "master" ? "apiserver" : component);
 
 /** Every server must allow faults. An agent that does not is left out of the restart count. */
 export async function remoteMachines(access: ClusterConnection): Promise<Machines> {
@@ -52,13 +44,13 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
   };
   const machines: Machines = {
     mayServeUsers: true,
-    hasOwnClock: ({ component }) => component === "master",
-    processOf: (target) => `${target.owner}/${processName(target)}`,
+    hasOwnClock: ({ component }) => component === "apiserver",
+    processOf: (target) => `${target.owner}/${target.component}`,
     state: async () => {
       const states = (await Promise.all([...addresses.keys()].map(stateOf))).flat();
       const without = (tool: "iptables" | "strace" | "faketime"): string[] =>
         states.filter((state) => state[tool] !== true).map(({ host }) => host);
-      // Only masters get disk faults and wrong clocks.
+      // Only servers get disk faults and wrong clocks.
       const servers = (hosts: string[]): string[] =>
         hosts.filter((host) => access.servers.some(({ name }) => name === host));
       const lacking = {
@@ -79,7 +71,7 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
     targetsOf: async ({ name: owner }) => {
       const { runs } = await call<MachineState>(owner, { action: "describe" });
       const targets = serverComponents.map((component) => ({ component, owner }));
-      return targets.filter((target) => processName(target) in runs);
+      return targets.filter((target) => target.component in runs);
     },
     guardsBeside: async ({ name: owner }) => {
       const { runs } = await call<MachineState>(owner, { action: "describe" });
@@ -115,7 +107,7 @@ export async function remoteMachines(access: ClusterConnection): Promise<Machine
       if (!addresses.has(host)) throw new Error(`${host} is not a known host of this cluster`);
       const { id, atMs } = await call<{ id: string; atMs: number }>(host, {
         action: "inject",
-        process: processName(target),
+        process: target.component,
         fault,
       });
       // If renewals fail for too long, `heal` reports that the lease has expired.

@@ -1,14 +1,13 @@
 // What a scenario needs of the cluster and its machines, and what to do about what is missing.
-import { readClusterObject } from "@triarch/admin/internal";
-import type { Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { nodeFailoverMs } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
-import type { MachineState } from "@triarch/supervisor/internal";
+import { readClusterObject } from "@triarch/admin";
+import { isReady, type Node } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { nodeFailoverMs } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
+import type { MachineState } from "@triarch/supervisor";
 import type { Machines } from "./machines.ts";
 import type { Requirement } from "./scenario.ts";
-import { replaceableWorkers } from "./worker-replace.ts";
-import { isReady } from "./workload.ts";
+import { replaceableAgents } from "./worker-replace.ts";
 import { readZones } from "./zone-loss.ts";
 
 export interface Surroundings {
@@ -55,7 +54,7 @@ async function whatIsMissing(
         : undefined;
     }
     case "node pool":
-      return (await replaceableWorkers(client)).length > 0
+      return (await replaceableAgents(client)).length > 0
         ? undefined
         : "a NodePool that is ready, with a machine that has no local volume";
     default:

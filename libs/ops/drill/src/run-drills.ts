@@ -1,5 +1,5 @@
 // Selects drills, validates the request, and runs them in order.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import { parseDurationMs, systemClock } from "@triarch/base";
 import { messageOf, OperationError, type Progress } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";

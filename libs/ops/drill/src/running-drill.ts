@@ -1,13 +1,13 @@
 // The operations of a scenario, which record what they do as evidence.
-import { setTimeout as delay } from "node:timers/promises";
-import { MemberAccess, type ClusterConnection } from "@triarch/access/internal";
-import { readVirtualIp, transferLeadership } from "@triarch/admin/internal";
-import type { Lease, Node } from "@triarch/apimachinery";
+import { MemberAccess, type ClusterConnection } from "@triarch/cluster-api";
+import { readVirtualIp, transferLeadership } from "@triarch/admin";
+import { isReady, type Lease, type Node } from "@triarch/apimachinery";
 import { assertDefined, type Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { ServerEndpoint } from "@triarch/plans";
+import { pollUntil, systemPlatform } from "@triarch/platform";
 import { messageOf, type Progress } from "@triarch/reporting";
-import type { ActiveFault, Fault } from "@triarch/supervisor/internal";
+import type { ActiveFault, Fault } from "@triarch/supervisor";
 import { rotateAuthorities } from "./ca-rotation.ts";
 import { succeeded, type Evidence } from "./evidence.ts";
 import type { Machines } from "./machines.ts";
@@ -15,7 +15,7 @@ import type { MemberObserver } from "./members.ts";
 import type { DrillCheck, Role } from "./report.ts";
 import type { Drill, ElectedComponent, Target } from "./scenario.ts";
 import { isThisMachine, serverLossMsMin } from "./server-loss.ts";
-import { isReady, type Workload } from "./workload.ts";
+import type { Workload } from "./workload.ts";
 
 const stepTimeoutMs = 45_000;
 const resumeWaitMs = 1_000;
@@ -45,18 +45,20 @@ export async function until<T>(
   probe: () => Promise<T | undefined | false> | T | undefined | false,
   timeoutMs = stepTimeoutMs,
 ): Promise<T> {
-  const deadlineMs = clock.monotonicMs() + timeoutMs;
   let lastError = "";
-  while (clock.monotonicMs() < deadlineMs) {
-    signal.throwIfAborted();
-    try {
-      const found = await probe();
-      if (found) return found;
-    } catch (error) {
-      lastError = `: ${messageOf(error)}`;
-    }
-    await delay(100);
-  }
+  const found = await pollUntil(
+    { clock, timers: systemPlatform.timers },
+    { timeoutMs, intervalMs: 100, signal },
+    async () => {
+      try {
+        return (await probe()) || undefined;
+      } catch (error) {
+        lastError = `: ${messageOf(error)}`;
+        return undefined;
+      }
+    },
+  );
+  if (found !== undefined) return found;
   throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${what}${lastError}`);
 }
 
@@ -161,7 +163,7 @@ export class RunningDrill implements Drill {
     const { machines, signal } = this.#parts;
     signal.throwIfAborted();
     this.targets.push(target);
-    const label = target.component === "master" ? target.owner : machines.processOf(target);
+    const label = target.component === "apiserver" ? target.owner : machines.processOf(target);
     this.#active.push({ ...(await machines.inject(target, fault)), target: label, kind: fault.kind });
   }
 
@@ -176,11 +178,11 @@ export class RunningDrill implements Drill {
 
   async stallDisk(server: ServerEndpoint): Promise<void> {
     const { machines } = this.#parts;
-    // The masters of a local cluster have the same guards, and a process has one tracer.
+    // The servers of a local cluster have the same guards, and a process has one tracer.
     const isStalled = (guard: Target): boolean =>
       this.#active.some(({ target, kind }) => kind === "disk-stall" && target === machines.processOf(guard));
     const guards = (await machines.guardsBeside(server)).filter((guard) => !isStalled(guard));
-    await this.inject({ component: "master", owner: server.name }, { kind: "disk-stall" });
+    await this.inject({ component: "apiserver", owner: server.name }, { kind: "disk-stall" });
     await this.together(guards.map((guard) => this.inject(guard, { kind: "disk-stall" })));
   }
 

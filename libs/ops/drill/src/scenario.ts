@@ -1,8 +1,8 @@
 // What a scenario is, and what the engine lets it do.
-import type { ClusterConnection } from "@triarch/access/internal";
-import type { KubeClient } from "@triarch/client/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
-import type { Fault } from "@triarch/supervisor/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import type { KubeClient } from "@triarch/client";
+import type { ServerEndpoint } from "@triarch/plans";
+import type { Fault } from "@triarch/supervisor";
 import type { Evidence } from "./evidence.ts";
 import type { DrillCheck, Role } from "./report.ts";
 import type { UrlProbe } from "./url-probe.ts";
@@ -12,7 +12,7 @@ export type ElectedComponent = "scheduler" | "controller-manager";
 
 /** A process of the cluster. `owner` is the member's or node's name, or an elected component's identity. */
 export interface Target {
-  readonly component: "master" | ElectedComponent | "kubelet" | "guard";
+  readonly component: "apiserver" | ElectedComponent | "kubelet" | "guard";
   readonly owner: string;
 }
 

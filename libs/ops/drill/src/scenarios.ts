@@ -1,6 +1,6 @@
 // The drills, in the order in which `drill run all` runs them.
-import type { ServerEndpoint } from "@triarch/host-plan";
-import type { Fault } from "@triarch/supervisor/internal";
+import type { ServerEndpoint } from "@triarch/plans";
+import type { Fault } from "@triarch/supervisor";
 import { caRotation } from "./ca-rotation.ts";
 import { clockSkew } from "./clock-skew.ts";
 import { diskStall } from "./disk-stall.ts";
@@ -14,7 +14,7 @@ import { zoneLoss } from "./zone-loss.ts";
 
 const kill: Fault = { kind: "kill" };
 const hang: Fault = { kind: "hang" };
-const master = ({ name }: ServerEndpoint): Target => ({ component: "master", owner: name });
+const apiServer = ({ name }: ServerEndpoint): Target => ({ component: "apiserver", owner: name });
 
 export const scenarios: readonly Scenario[] = [
   {
@@ -45,13 +45,13 @@ export const scenarios: readonly Scenario[] = [
     name: "follower-kill",
     description: "kill a follower",
     needs: ["three servers"],
-    run: (drill) => drill.inject(master(drill.follower), kill),
+    run: (drill) => drill.inject(apiServer(drill.follower), kill),
   },
   {
     name: "follower-hang",
     description: "freeze a follower",
     needs: ["three servers"],
-    run: (drill) => drill.inject(master(drill.follower), hang),
+    run: (drill) => drill.inject(apiServer(drill.follower), hang),
   },
   {
     name: "quorum-loss",
@@ -71,7 +71,7 @@ export const scenarios: readonly Scenario[] = [
     seamless: true,
     run: async (drill) => {
       for (const server of drill.servers) {
-        await drill.inject(master(server), { kind: "stop" });
+        await drill.inject(apiServer(server), { kind: "stop" });
         await drill.heal();
       }
     },
@@ -80,7 +80,7 @@ export const scenarios: readonly Scenario[] = [
     name: "disk-full",
     description: "fail a follower's disk writes with ENOSPC",
     needs: ["three servers", "strace"],
-    run: (drill) => drill.inject(master(drill.follower), { kind: "disk-full" }),
+    run: (drill) => drill.inject(apiServer(drill.follower), { kind: "disk-full" }),
   },
   {
     name: "disk-slow",
@@ -93,7 +93,7 @@ export const scenarios: readonly Scenario[] = [
     name: "packet-loss",
     description: "drop 10% of the packets between the leader and its peers",
     needs: ["three servers", "iptables"],
-    run: (drill) => drill.inject(master(drill.leader), peerTraffic(drill.leader, drill.servers, 0.1)),
+    run: (drill) => drill.inject(apiServer(drill.leader), peerTraffic(drill.leader, drill.servers, 0.1)),
   },
   {
     name: "scheduler-kill",
@@ -142,12 +142,12 @@ export const scenarios: readonly Scenario[] = [
 ];
 
 async function depose(drill: Drill, fault: Fault): Promise<void> {
-  await drill.inject(master(drill.leader), fault);
+  await drill.inject(apiServer(drill.leader), fault);
   await drill.awaitNewLeader();
 }
 
 async function killAll(drill: Drill, servers: readonly ServerEndpoint[]): Promise<void> {
-  for (const server of servers) await drill.inject(master(server), kill);
+  for (const server of servers) await drill.inject(apiServer(server), kill);
 }
 
 async function killHolder(drill: Drill, component: ElectedComponent): Promise<void> {

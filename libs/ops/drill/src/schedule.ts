@@ -1,6 +1,6 @@
 // `drill schedule` and `drill unschedule`.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
-import { nextDrillWindow } from "@triarch/cluster-controllers";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
+import { nextDrillWindow } from "@triarch/host";
 import { usageError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { writeSchedule } from "./history.ts";

@@ -1,9 +1,9 @@
 // A disposable cluster on loopback that a recovery drill restores into.
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { AdminAccess, ClusterConnection } from "@triarch/access/internal";
-import { largeTemporaryDirectory } from "@triarch/backup-io";
-import { settingList } from "@triarch/host-plan";
+import type { AdminAccess, ClusterConnection } from "@triarch/cluster-api";
+import { largeTemporaryDirectory } from "@triarch/backups";
+import { settingList } from "@triarch/plans";
 import type { Progress } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import {
@@ -12,16 +12,16 @@ import {
   openObjects,
   resourceOfKey,
   restoreCluster,
-  startMasters,
+  startServers,
   type ClusterRestoreOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 
 export interface RunOptions {
   readonly signal: AbortSignal;
   readonly progress: Progress;
 }
 
-/** These expire, or are rewritten by masters that start. */
+/** These expire, or are rewritten by servers that start. */
 const transientKinds = ["Event", "Lease", "Endpoints", "EndpointSlice"];
 
 export class ScratchCopy implements AsyncDisposable {
@@ -80,7 +80,7 @@ export class ScratchCopy implements AsyncDisposable {
   start(): Promise<AdminAccess> {
     const { progress, signal } = this.#options;
     return progress.step("Starting the scratch cluster", () =>
-      startMasters(this.dataDir, this.#cleanup, signal, { platform: systemPlatform }),
+      startServers(this.dataDir, this.#cleanup, signal, { platform: systemPlatform }),
     );
   }
 

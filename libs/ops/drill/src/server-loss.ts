@@ -1,7 +1,7 @@
 // The scenario `server-loss`, and the parts of a server that its fault affects.
 import { networkInterfaces } from "node:os";
-import { isLoopback } from "@triarch/host-files/internal";
-import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
+import { isLoopback } from "@triarch/host-files";
+import { addressOf, type ServerEndpoint } from "@triarch/plans";
 import type { Drill, Scenario } from "./scenario.ts";
 
 /** An unreachable host cannot be told to heal, so it does that by itself after this time, or after `--hold`. */

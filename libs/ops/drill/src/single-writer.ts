@@ -1,12 +1,11 @@
 // The StatefulSet of the drills `machine-loss` and `disk-stall`. A second pod on the same node polls its pod throughout, so
 // that it is known afterwards when that one stopped, although nothing else could reach it.
-import type { Pod, StatefulSet } from "@triarch/apimachinery";
+import { isReady, type Pod, type StatefulSet } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { localImage } from "@triarch/machine/internal";
+import { resourceRefs } from "@triarch/client";
+import { localImage } from "@triarch/machine";
 import type { DrillCheck } from "./report.ts";
 import type { Drill } from "./scenario.ts";
-import { isReady } from "./workload.ts";
 
 const labels = { app: "writer" };
 const port = 8080;

@@ -1,6 +1,6 @@
 // The file of `--thresholds`: upper limits by drill name, and under `default` for every drill.
 import * as z from "zod/mini";
-import { readYamlFile, validate } from "@triarch/config-file/internal";
+import { readYamlFile, validate } from "@triarch/config-file";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { figureLabels, type Thresholds } from "./report.ts";

@@ -1,6 +1,6 @@
 // Open-loop traffic: requests start at a fixed rate whether or not earlier ones have finished, as real clients' do.
 import type { Clock } from "@triarch/base";
-import { ApiError, TransportError } from "@triarch/client/internal";
+import { ApiError, TransportError } from "@triarch/client";
 import { messageOf } from "@triarch/reporting";
 
 /** No request starts while this many are in flight, or once `samplesMax` have been made. */

@@ -1,9 +1,9 @@
 // The scenario `worker-replace`: a worker of a NodePool dies, and the pool must replace it.
 import type { PersistentVolume, PersistentVolumeClaim } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { objectsGroup } from "@triarch/objects";
-import { localClaims, poolPolicy, type NodePool } from "@triarch/pool-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { objectsGroup } from "@triarch/cluster-api";
+import { localClaims, poolPolicy, type NodePool } from "@triarch/plans";
 import type { Scenario } from "./scenario.ts";
 
 const ref = { group: objectsGroup, version: "v1alpha1", namespaced: false, resource: "nodepools", kind: "NodePool" };
@@ -19,7 +19,7 @@ export const workerReplace: Scenario = {
   deadlineMs: condemnedMsMax + replacedMsMax,
   run: async (drill) => {
     const { client } = drill;
-    const workers = await replaceableWorkers(client);
+    const workers = await replaceableAgents(client);
     const busy = await drill.busyNode();
     const { name, pool } = assertDefined(workers.find((worker) => worker.name === busy) ?? workers[0], "a worker");
     const read = async () => (await client.get<NodePool>(ref, { name: pool.metadata.name })).status;
@@ -39,7 +39,7 @@ export const workerReplace: Scenario = {
 };
 
 /** A machine with the only copy of a claim is left alone: the drill would stop its pods, and the pool would keep it. */
-export async function replaceableWorkers(client: KubeClient): Promise<readonly { name: string; pool: NodePool }[]> {
+export async function replaceableAgents(client: KubeClient): Promise<readonly { name: string; pool: NodePool }[]> {
   const pools = (await client.list<NodePool>(ref)).items.filter(({ status }) => status?.state === "Ready");
   const workers = pools.flatMap((pool) => (pool.status?.machines ?? []).map(({ name }) => ({ name, pool })));
   if (workers.length === 0) return [];

@@ -1,7 +1,7 @@
 // The drill's own Deployment and Service. It shows whether controllers, scheduler and kube-proxy do their work.
 import type { Deployment, Pod, Service } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { localImage } from "@triarch/machine/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { localImage } from "@triarch/machine";
 
 const labels = { app: "drill" };
 const port = 8080;
@@ -87,11 +87,4 @@ export class Workload {
   async all(condition: (pod: Pod) => boolean): Promise<boolean> {
     return (await this.pods()).filter(condition).length >= this.#replicas;
   }
-}
-
-/** Of a pod or a node. */
-export function isReady(object: {
-  readonly status?: { readonly conditions?: readonly { type: string; status: string }[] };
-}): boolean {
-  return object.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
 }

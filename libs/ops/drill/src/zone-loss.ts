@@ -1,6 +1,6 @@
 // The scenario `zone-loss`: every server and kubelet of one zone stops at once.
-import type { KubeClient, KubeObject } from "@triarch/client/internal";
-import { objectsGroup, type HostStatus } from "@triarch/objects";
+import type { KubeClient, KubeObject } from "@triarch/client";
+import { objectsGroup, type HostStatus } from "@triarch/cluster-api";
 import type { Drill, Scenario } from "./scenario.ts";
 import { isThisMachine } from "./server-loss.ts";
 

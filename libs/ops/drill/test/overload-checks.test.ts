@@ -23,8 +23,8 @@ t.test("each promise fails by itself", async (t) => {
     [{ after: { ...state, term: 3 } }, "there is no election: term 2, then 3"],
     [{ after: { ...state, leases: { "kube-scheduler": "b" } } }, "no Lease is lost: kube-scheduler"],
     [{ after: { ...state, readySince: { w1: "10:01" } } }, "no node becomes NotReady: w1, w2"],
-    [{ memoryGrowthBytes: 2 ** 30 }, "no master grows by more than 512 MiB: 1024 MiB"],
-    [{ memoryGrowthBytes: undefined }, "no master grows by more than 512 MiB: no master reported its memory"],
+    [{ memoryGrowthBytes: 2 ** 30 }, "no server grows by more than 512 MiB: 1024 MiB"],
+    [{ memoryGrowthBytes: undefined }, "no server grows by more than 512 MiB: no server reported its memory"],
     [{ result: { ...result, served: 700 } }, "throughput is at least 80 % of the peak: 70 %"],
     [{ result: { ...result, sent: 3_000 } }, "the load is 5 times the peak: 3.0 times 100 requests/s were sent"],
     [

@@ -1,7 +1,7 @@
 // The components' own programs check their extra flags.
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { requireValidFlags } from "../src/internal.ts";
+import { requireValidFlags } from "../src/index.ts";
 
 t.setTimeout(120_000);
 

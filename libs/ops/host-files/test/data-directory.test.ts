@@ -11,7 +11,7 @@ import {
   observeStore,
   setStoreAside,
   writeStoreTag,
-} from "../src/internal.ts";
+} from "../src/index.ts";
 
 const agent = { formatVersion: 1, role: "agent", name: "a1", address: "192.0.2.1", clusterId: "c0ffee" };
 const hostJson = (fields: object = {}): string => JSON.stringify({ ...agent, settings: {}, servers: [], ...fields });
@@ -61,7 +61,7 @@ t.test("a directory that this version cannot use is rejected", async (t) => {
 });
 
 t.test("the largest local cluster uses no port twice", async (t) => {
-  const shape = { masters: limits.mastersMax, workers: limits.workersMax, basePort: 6443 };
+  const shape = { masters: limits.serversMax, workers: limits.agentsMax, basePort: 6443 };
   const ports = hostPorts(newClusterSpec({ ...shape, runtime: "hollow" }, { platform }));
   t.equal(new Set(ports).size, ports.length);
 });

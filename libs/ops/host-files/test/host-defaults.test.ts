@@ -1,7 +1,7 @@
 // The limits that only a new host gets.
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { hostPaths, hostTopology, newHostDefaults, processesOf, type HostSpec } from "../src/internal.ts";
+import { hostPaths, hostTopology, newHostDefaults, processesOf, type HostSpec } from "../src/index.ts";
 
 const upgraded: HostSpec = {
   formatVersion: 1,

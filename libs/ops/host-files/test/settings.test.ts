@@ -1,8 +1,8 @@
 import t from "tap";
-import { settingNames } from "@triarch/host-plan";
+import { settingNames } from "@triarch/plans";
 import { systemPlatform as platform } from "@triarch/platform";
 import { mergeSettings, parseSettings, settingsFromFlags } from "../src/settings/parse-settings.ts";
-import { requireFiles } from "../src/internal.ts";
+import { requireFiles } from "../src/index.ts";
 
 const parse = (values: Record<string, unknown>) =>
   parseSettings(values, { names: settingNames, prefix: "--", folder: "/etc/triarch" });

@@ -1,5 +1,5 @@
 import t from "tap";
-import { addressCandidates, addressTowards, linkOf, successorOf } from "../src/machine/address-candidates.ts";
+import { addressCandidates, addressTowards, linkOf, successorOf } from "../src/network/address-candidates.ts";
 
 const zeros = "0".repeat(32);
 const route6 = (name: string, metric: string): string =>

@@ -1,5 +1,5 @@
 import t from "tap";
-import { signMark, verifiedMark } from "../src/run/agent-marks.ts";
+import { signMark, verifiedMark } from "../src/port/agent-marks.ts";
 
 t.test("a node cannot invent a mark", async (t) => {
   const signed = signMark(Uint8Array.of(1, 2, 3), "key");

@@ -1,7 +1,7 @@
 // The cluster's extra flags beside a host's own.
 import t from "tap";
 import { seededRng } from "@triarch/base";
-import { SharedFiles } from "@triarch/host-files/internal";
+import { SharedFiles } from "@triarch/host-files";
 import {
   disagreements,
   flagsByName,
@@ -11,7 +11,7 @@ import {
   type DesiredHost,
   type HostSettings,
   type Settings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { usageError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { adoptedSettings, settingsAfter, settingsProblems } from "../src/reconcile/apply-settings.ts";

@@ -1,7 +1,7 @@
 import t from "tap";
-import type { Settings } from "@triarch/host-plan";
+import type { Settings } from "@triarch/plans";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { checkNodeFailover } from "../src/machine/failover-checks.ts";
+import { checkNodeFailover } from "../src/checks/failover-checks.ts";
 
 const sysfs = "/sys/class/watchdog/watchdog0";
 const softdog = { "/dev/watchdog": "", [`${sysfs}/options`]: "0x8180\n", [`${sysfs}/timeout`]: "30\n" };

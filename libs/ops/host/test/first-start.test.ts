@@ -4,11 +4,11 @@ import { mkdirSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo, ListenOptions } from "node:net";
 import t, { type Test } from "tap";
-import { hostPaths } from "@triarch/host-files/internal";
+import { hostPaths } from "@triarch/host-files";
 import { systemPlatform } from "@triarch/platform";
-import { socketPath } from "@triarch/supervisor/internal";
+import { socketPath } from "@triarch/supervisor";
 import { requireAdvertisedServer } from "../src/join/advertised-servers.ts";
-import { awaitProxy } from "../src/machine/proxy-health.ts";
+import { awaitProxy } from "../src/checks/proxy-health.ts";
 
 const { signal } = new AbortController();
 let nowMs = 0;

@@ -1,10 +1,10 @@
 // Servers in memory. Every caller has passed TLS, as the holder of a CA's key would.
 import t from "tap";
-import { newEnrolledKeys } from "@triarch/enrollment";
-import { newSecretsKey } from "@triarch/host-files/internal";
-import { emptyKeyring, type Keyring } from "@triarch/host-plan";
+import { newEnrolledKeys } from "@triarch/cluster-api";
+import { newSecretsKey } from "@triarch/host-files";
+import { emptyKeyring, type Keyring } from "@triarch/plans";
 import { systemPlatform } from "@triarch/platform";
-import { sentenceLogger } from "@triarch/telemetry/internal";
+import { sentenceLogger } from "@triarch/telemetry";
 import { KeyringExchange } from "../src/keys/keyring-exchange.ts";
 import { sealKeyring } from "../src/keys/sealed-keyring.ts";
 
@@ -67,7 +67,7 @@ t.test("a member's id or address is not enough", async (t) => {
   const [s1, s2, elsewhere] = [start("1"), start("2"), start("2", "9")];
   await s1.follow(["1", "2"], elsewhere.report, { ...elsewhere.report, endpoint: s2.report.endpoint });
   t.throws(() => s1.exchange.receive(elsewhere.requestTo(s1.exchange), keyring, "x"), /enrolled key/);
-  t.equal(await s1.exchange.send({ ...elsewhere.report, installed: {} }, keyring), undefined, "nor is posing as 0.3.0");
+  t.equal(await s1.exchange.send({ ...elsewhere.report, installed: {} }, keyring), undefined, "nor is having no key");
 
   await s1.follow(["1", "2"], s2.report);
   const usurper = start("2");
@@ -90,10 +90,10 @@ t.test("a member that is added during a rotation of the CAs gets no keys", async
   t.ok(s1.exchange.receive(late.requestTo(s1.exchange), restored, "x"), "a restored cluster can get its servers back");
 });
 
-t.test("a member of 0.3.0 is called at its address", async (t) => {
-  const { start, listeners } = network();
+t.test("a member without an enrolled key gets no keys", async (t) => {
+  const { start, sent } = network();
   const [s1, s2] = [start("1"), start("2")];
-  listeners.set(urlOf("2"), (_action, body) => body);
   await s1.follow(["1", "2"]);
-  t.same(await s1.exchange.send({ ...s2.report, installed: {} }, keyring), keyring);
+  t.equal(await s1.exchange.send({ ...s2.report, installed: {} }, keyring), undefined);
+  t.notMatch(sent.join(), key.secret);
 });

@@ -1,14 +1,14 @@
 // The checks of `doctor`, with the output of the other programs given.
 import { readdirSync } from "node:fs";
 import t from "tap";
-import type { HostOutline } from "@triarch/host-files/internal";
-import { workerPackages } from "@triarch/machine/internal";
+import type { HostOutline } from "@triarch/host-files";
+import { workerPackages } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { checkCgroupControllers } from "../src/machine/cgroup-checks.ts";
-import { modulesRemedy } from "../src/machine/checks.ts";
-import { checkModules, checkDiskLatency, checkSurroundings, checkDockerEngine } from "../src/internal.ts";
-import { checkProxyVariables } from "../src/machine/outgoing-rules.ts";
-import { checkEngineInfo, checkPackages, checkRouteToPods } from "../src/machine/worker-checks.ts";
+import { checkCgroupControllers } from "../src/checks/cgroup-checks.ts";
+import { modulesRemedy } from "../src/checks/checks.ts";
+import { checkModules, checkDiskLatency, checkSurroundings, checkDockerEngine } from "../src/index.ts";
+import { checkProxyVariables } from "../src/checks/network/outgoing-rules.ts";
+import { checkEngineInfo, checkPackages, checkRouteToPods } from "../src/checks/worker-checks.ts";
 
 const agent: HostOutline = { role: "agent", name: "a1", address: "10.0.0.5", settings: {} };
 const server: HostOutline = { ...agent, role: "server" };

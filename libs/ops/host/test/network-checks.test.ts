@@ -4,13 +4,13 @@ import { once } from "node:events";
 import { chmodSync } from "node:fs";
 import { createServer } from "node:net";
 import type { Test } from "tap";
-import type { HostOutline } from "@triarch/host-files/internal";
-import { hasCommand, runCommand, tryCommand } from "@triarch/machine/internal";
+import type { HostOutline } from "@triarch/host-files";
+import { hasCommand, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import { checkSurroundings, programRunner } from "../src/machine/environment-checks.ts";
-import { checkUfw, type RunProgram } from "../src/machine/firewall-checks.ts";
-import { checkPodPaths, probePods } from "../src/machine/pod-probes.ts";
-import type { ProbeResults } from "../src/machine/probe-results.ts";
+import { checkSurroundings, programRunner } from "../src/checks/environment-checks.ts";
+import { checkUfw, type RunProgram } from "../src/checks/network/firewall-checks.ts";
+import { checkPodPaths, probePods } from "../src/checks/pod-probes.ts";
+import type { ProbeResults } from "../src/checks/probe-results.ts";
 
 const skip = !(process.getuid?.() === 0 && (await hasCommand("nft", { platform }))) && "needs root and nft";
 if (!skip && process.argv[2] !== "isolated") {

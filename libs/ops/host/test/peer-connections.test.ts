@@ -4,8 +4,8 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { serverCommonName } from "@triarch/host-files/internal";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { serverCommonName } from "@triarch/host-files";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { pollPeer } from "../src/peers/peer-connections.ts";
 

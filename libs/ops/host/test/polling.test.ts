@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import t from "tap";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { Poller, type PollResponse } from "../src/virtual-ip/polling.ts";
 

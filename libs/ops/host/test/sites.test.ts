@@ -1,11 +1,11 @@
 import t from "tap";
-import { mergeSettings, placeOf } from "@triarch/host-files/internal";
+import { mergeSettings, placeOf } from "@triarch/host-files";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { isOnInterface } from "../src/machine/held-address.ts";
-import { requireWireGuard } from "../src/machine/wireguard-checks.ts";
-import { provesAddress } from "../src/join/address-evidence.ts";
+import { isOnInterface } from "../src/network/held-address.ts";
+import { requireWireGuard } from "../src/checks/wireguard-checks.ts";
+import { addressEvidence, describeUnprovenAddress } from "../src/join/address-evidence.ts";
 import { withPlacesOf } from "../src/join/server-places.ts";
-import { planSiteRules } from "../src/machine/site-rules.ts";
+import { planSiteRules } from "../src/network/site-rules.ts";
 
 const wireguard = { "pod-routing": "wireguard" };
 const server = { address: "203.0.113.1", site: "a", privateAddress: "10.0.0.1", directPorts: [6443, 6444] };
@@ -35,18 +35,21 @@ t.test("a host behind NAT neither starts without WireGuard nor leaves it", async
 });
 
 t.test("an address that only the tunnel has must still be held", async (t) => {
-  const interfaces = { "triarch-wg": [{ address: "241.0.0.9" }], eth0: [{ address: "192.168.1.9" }] };
+  const inTunnel = [{ address: "241.0.0.9" }];
+  const interfaces = { "triarch-wg": inTunnel, "triarch-vx": inTunnel, eth0: [{ address: "192.168.1.9" }] };
   const platform = { os: { networkInterfaces: () => interfaces } } as unknown as Platform;
   t.strictSame([isOnInterface(platform, "241.0.0.9"), isOnInterface(platform, "192.168.1.9")], [false, true]);
 });
 
 t.test("an agent must be seen at its address", async (t) => {
-  t.ok(provesAddress(agent, { address: server.address }, "::ffff:203.0.113.2"));
-  t.ok(provesAddress(agent, server, "10.0.0.2"), "or at its private one, in the server's site");
-  t.ok(provesAddress({ address: "241.0.0.9" }, server, "198.51.100.7"), "the range behind routers is nobody else's");
-  t.notOk(provesAddress(agent, server, "10.0.0.3"));
-  t.notOk(provesAddress({ ...agent, site: "b" }, server, "10.0.0.2"));
-  t.notOk(provesAddress({ ...agent, privateAddress: "8.8.4.4" }, server, "8.8.4.4"), "naming a site does not enter it");
+  t.equal(addressEvidence(agent, { address: server.address }, "::ffff:203.0.113.2"), "seen");
+  t.equal(addressEvidence(agent, server, "10.0.0.2"), "inSite", "its private one proves nothing of the other");
+  const behindRouter = { address: "241.0.0.9" };
+  t.equal(addressEvidence(behindRouter, server, "198.51.100.7"), "seen", "that range is nobody else's");
+  t.equal(addressEvidence(agent, server, "10.0.0.3"), "none");
+  t.equal(addressEvidence({ ...agent, site: "b" }, server, "10.0.0.2"), "none");
+  const outsider = { ...agent, privateAddress: "8.8.4.4" };
+  t.equal(addressEvidence(outsider, server, "8.8.4.4"), "none", "naming a site does not enter it");
 });
 
 t.test("only the servers of the own site get rules", async (t) => {
@@ -70,4 +73,16 @@ t.test("a server has the last word on its own place", async (t) => {
   t.same(withPlacesOf([server], { own: moved }), [moved]);
   t.same(withPlacesOf([server], { own: { address: server.address }, servers: [server] }), []);
   t.same(withPlacesOf([], { servers: [server, { ...agent, privateAddress: "10.0.0.2; reboot" }] }), [server]);
+});
+
+t.test("the remedy for NAT has the steps that the host still needs", async (t) => {
+  const remedy = (host: object): string =>
+    describeUnprovenAddress(
+      { role: "agent", address: "192.168.7.11", hasJoined: false, usesWireGuard: false, ...host },
+      "::ffff:203.0.113.50",
+    ).remedy;
+  t.match(remedy({}), /^first run `triarch config set pod-routing wireguard`.* join it with --behind-router/);
+  t.match(remedy({}), "--advertise-address 203.0.113.50 --private-address 192.168.7.11 --site nat-203-0-113-50");
+  t.match(remedy({ hasJoined: true, usesWireGuard: true }), /^if NAT.*`triarch service install agent --behind-router`/);
+  t.match(remedy({ role: "server" }), "it can only be an agent");
 });

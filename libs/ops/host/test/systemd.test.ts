@@ -3,9 +3,9 @@ import { chmodSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { sentenceLogger } from "@triarch/telemetry/internal";
-import { ServiceNotifier } from "../src/machine/systemd-notify.ts";
-import { startUnit } from "../src/internal.ts";
+import { sentenceLogger } from "@triarch/telemetry";
+import { ServiceNotifier } from "../src/systemd/systemd-notify.ts";
+import { startUnit } from "../src/index.ts";
 
 async function follow(timeoutMs: number, ...states: string[]) {
   const said: string[] = [];

@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import t, { type Test } from "tap";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import { systemPlatform, type PlatformTimer } from "@triarch/platform";
 import { reportsContentType } from "../src/peers/virtual-ip-probe.ts";
 import { Poller } from "../src/virtual-ip/polling.ts";

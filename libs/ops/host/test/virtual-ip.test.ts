@@ -1,7 +1,6 @@
 import t from "tap";
-import { AnnounceError } from "@triarch/announcer";
-import { mergeSettings, type HostOutline } from "@triarch/host-files/internal";
-import { CommandError, runCommand } from "@triarch/machine/internal";
+import { AnnounceError, CommandError, runCommand } from "@triarch/machine";
+import { mergeSettings, type HostOutline } from "@triarch/host-files";
 import { systemPlatform as platform } from "@triarch/platform";
 import { usageError } from "@triarch/reporting";
 import { failureOf } from "../src/virtual-ip/failure.ts";

@@ -25,7 +25,6 @@ export {
 } from "./configuration/outcomes.ts";
 export { keptRestrictions, type OperatorChoices } from "./configuration/restrictions.ts";
 export { unscheduledPod } from "./move/adaptations.ts";
-export { type Component, components } from "./move/components.ts";
 export { describeMove } from "./move/describe-move.ts";
 export { type MoveChange, planMove } from "./move/plan-move.ts";
 export { labelOf, type SourceObject, sourceObject } from "./source-object.ts";

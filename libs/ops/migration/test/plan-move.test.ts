@@ -159,6 +159,10 @@ t.test("a local volume is neither deleted nor created", async (t) => {
       hostPath: { type: /^Directory$/ },
     });
   t.equal(adapted(volume({ local: { path: "/v" } })).spec?.["persistentVolumeReclaimPolicy"], "Retain");
+  const annotationsOf = (source: object) => adapted(volume(source)).metadata?.["annotations"];
+  t.same(annotationsOf({ local: { path: "/v" } }), { "triarch.dev/expects-files": "true" });
+  t.equal(annotationsOf({ local: { path: "/v" }, claimRef: undefined }), undefined, "no claim has used it");
+  t.equal(annotationsOf({ local: { path: "/dev/v" }, volumeMode: "Block" }), undefined);
   t.equal(actionOn(volume({ csi: { driver: "d" } })), undefined);
 });
 

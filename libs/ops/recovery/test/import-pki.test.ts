@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import t, { type Test } from "tap";
-import { createCa, crossSign, decodeLedger, issueCertificate, type KeyPair, trustEveryCa } from "@triarch/pki/internal";
+import { createCa, crossSign, decodeLedger, issueCertificate, type KeyPair, trustEveryCa } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 import { importPki, oldComponentsFile } from "../src/restore/import-pki.ts";
 

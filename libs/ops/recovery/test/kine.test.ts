@@ -5,7 +5,7 @@ import { DatabaseSync } from "node:sqlite";
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { utf8Text } from "@triarch/base";
-import { liveRows } from "@triarch/etcd-server/internal";
+import { liveRows } from "@triarch/etcd-server";
 import { systemPlatform } from "@triarch/platform";
 import { openSnapshot } from "../src/source/source.ts";
 

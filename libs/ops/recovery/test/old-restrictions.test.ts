@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import t from "tap";
-import type { Settings } from "@triarch/host-plan";
+import type { Settings } from "@triarch/plans";
 import { Inventory, oldBehavioursReference, sourceObject } from "@triarch/migration";
 import { requireOldRestrictions } from "../src/restore/old-restrictions.ts";
 

@@ -11,8 +11,8 @@ import {
   secretsKeysIn,
   secretsKeysText,
   writeKeyring,
-} from "@triarch/host-files/internal";
-import { emptyKeyring, type Keyring, type SecretsKey } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { emptyKeyring, type Keyring, type SecretsKey } from "@triarch/plans";
 import { systemPlatform } from "@triarch/platform";
 import { withKeyring } from "../src/source/bundle.ts";
 import { restoredKeys } from "../src/restore/restored-keys.ts";

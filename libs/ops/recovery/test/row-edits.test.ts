@@ -2,7 +2,7 @@
 import t from "tap";
 import type { JsonObject } from "@triarch/apimachinery";
 import { backupKeys, lastSnapshotKey, snapshotScheduleKey } from "@triarch/backups";
-import { decodeHostRecord, encodeHostRecord, type HostRecord } from "@triarch/auth/internal";
+import { decodeHostRecord, encodeHostRecord, type HostRecord } from "@triarch/auth";
 import { utf8, utf8Text } from "@triarch/base";
 import { settingsOfCopy } from "../src/copy/copy-configuration.ts";
 import { copyEditors } from "../src/copy/copy-rows.ts";

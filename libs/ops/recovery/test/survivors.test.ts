@@ -1,5 +1,5 @@
 import t from "tap";
-import type { StoreMember } from "@triarch/etcd-server/internal";
+import type { StoreMember } from "@triarch/etcd-server";
 import { withStoreMembers } from "../src/stores/store-servers.ts";
 import { intactQuorum, type Survivor } from "../src/quorum/survivors.ts";
 

@@ -1,6 +1,6 @@
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { createCa } from "@triarch/pki/internal";
+import { createCa } from "@triarch/pki";
 import { bundledSettings } from "../src/source/bundle.ts";
 import { validateBundle } from "../src/restore/validate-bundle.ts";
 

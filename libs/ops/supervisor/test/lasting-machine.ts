@@ -1,9 +1,9 @@
 // A simulated machine with a lasting program, and as much of systemd as a transient unit needs.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Platform } from "@triarch/platform";
-import { sentenceLogger, serveLiveness } from "@triarch/telemetry/internal";
+import { sentenceLogger, serveLiveness } from "@triarch/telemetry";
 import { Computer, Lan, Simulation } from "@triarch/world";
-import { LastingProcess, supervisorPaths, type ProcessSpec } from "../src/internal.ts";
+import { LastingProcess, supervisorPaths, type ProcessSpec } from "../src/index.ts";
 
 export const paths = supervisorPaths("/data");
 

@@ -1,6 +1,7 @@
 // test/lab/node-failover.long.ts has the real systemd.
 import t from "tap";
-import { Supervisor, SupervisorClient, supervisorPaths } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { Supervisor, SupervisorClient, supervisorPaths } from "../src/index.ts";
 import { LastingMachine, paths, specWith } from "./lasting-machine.ts";
 
 const [first, second] = [specWith("a"), specWith("b")];
@@ -77,7 +78,7 @@ for (const hasSystemd of [false, true]) {
     await machine.supervise(async (process, platform) => {
       const lasting = { process, end: () => process.stop() };
       const supervisor = new Supervisor(
-        { paths, lasting, say: () => undefined, logSizeBytesMax: () => 1e6 },
+        { paths, lasting, logger: silentLogger, logSizeBytesMax: () => 1e6 },
         { platform },
       );
       await supervisor.open();

@@ -1,5 +1,6 @@
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
+import { silentLogger } from "@triarch/telemetry";
 import { LeasedFaults } from "../src/faults/leased-faults.ts";
 
 t.test("a remote fault is validated, and healed when its lease expires", async (t) => {
@@ -8,7 +9,7 @@ t.test("a remote fault is validated, and healed when its lease expires", async (
   const faults = new LeasedFaults({
     describe: async () => ({}),
     inject: async () => ({ atMs: ++active, heal: async () => void active-- }),
-    log: () => undefined,
+    logger: silentLogger,
     timers,
   });
   const inject = (fault: unknown) =>

@@ -1,7 +1,7 @@
 import t from "tap";
 import { OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { supervisorLogger } from "../src/internal.ts";
+import { supervisorLogger } from "../src/index.ts";
 
 function open(levels: () => string = () => "info") {
   const [lines, sentences]: [string[], string[]] = [[], []];

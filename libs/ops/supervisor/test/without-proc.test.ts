@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { isRunning, processStartTime } from "../src/internal.ts";
+import { isRunning, processStartTime } from "../src/index.ts";
 
 t.test("without /proc, ps tells whether a process runs", async (t) => {
   const readFileSync = () => {

@@ -1,14 +1,13 @@
 // Mutates files as an attacker who knows the format would: the header and file checksums are recomputed after each
 // change, so only the reader's structural checks apply. The reader must return all rows or throw a `BboltError`, with
 // work bounded by the file's length.
-import { recordedFile } from "@triarch/test-support";
+import { freePorts, recordedFile } from "@triarch/test-support";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash, randomInt } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { seededRng, utf8, type Rng } from "@triarch/base";
-import { freePorts } from "@triarch/test-ports";
 import { BboltError, openBbolt, planSnapshot, snapshotStatus, verifyTrailer, type ByteSource } from "../src/index.ts";
 import { metaChecksum, pageFlags } from "../src/format.ts";
 

@@ -15,8 +15,6 @@ export interface Identity {
 }
 
 export const anonymous: Identity = { username: "", authRevision: 0 };
-/** @deprecated Use `anonymous`. */
-export const nobody = anonymous;
 /** The identity of the store's own work and of in-process callers. Its auth revision is never stale. */
 export const cluster: Identity = { username: "root", authRevision: Number.MAX_SAFE_INTEGER };
 

@@ -15,7 +15,7 @@ import { AuthError } from "./errors.ts";
 import { grantPermission, mergeRoles, revokePermission, type MergedPermissions } from "./permissions.ts";
 import { enabledRow, revisionRow, roleRow, userRow, type AuthRow, type StoredAuth } from "./rows.ts";
 
-export const rootName = "root";
+const rootName = "root";
 const firstRevision = 1;
 
 export class AuthStore {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { hex, utf8, utf8Text } from "@triarch/base";
+import { utf8, utf8Text } from "@triarch/base";
 import { AuthRole, AuthUser } from "@triarch/etcd-proto";
 import { AuthStore, decodeAuthRows, shownPermissions, type AuthRow } from "../src/index.ts";
 import { outcome, permission } from "./helpers.ts";
@@ -119,10 +119,10 @@ t.test("rows are those of etcd's buckets, and a store comes back from them", asy
     [...stored.keys()].sort(),
     ["auth/authEnabled", "auth/authRevision", "authRoles/a", "authRoles/b", "authUsers/cn", "authUsers/root"].sort(),
   );
-  t.equal(hex(stored.get("auth/authRevision")?.value ?? new Uint8Array(0)), "000000000000000c");
+  t.equal((stored.get("auth/authRevision")?.value ?? new Uint8Array(0)).toHex(), "000000000000000c");
   // name "root", password "hash", role "root", options {}
   t.equal(
-    hex(stored.get("authUsers/root")?.value ?? new Uint8Array(0)),
+    (stored.get("authUsers/root")?.value ?? new Uint8Array(0)).toHex(),
     "0a04726f6f74120468617368" + "1a04726f6f742200",
   );
   t.match(AuthUser.decode(stored.get("authUsers/cn")?.value ?? new Uint8Array(0)), { roles: ["a", "b"] });

@@ -1,7 +1,8 @@
 // Authenticates each call and binds the services to its caller, so that no service sees the unrestricted server.
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { TLSSocket } from "node:tls";
-import type { Credentials, EtcdServer } from "@triarch/etcd-server/internal";
+import { BoundedMap } from "@triarch/base";
+import type { Credentials, EtcdServer } from "@triarch/etcd-server";
 import type { Method } from "./grpc-server.ts";
 
 /** The number of callers whose services are cached. The least recently used is evicted. */
@@ -18,7 +19,7 @@ export type Methods = ReadonlyMap<string, Method>;
 export class Callers {
   readonly #server: EtcdServer;
   readonly #servicesOf: (server: EtcdServer) => Methods;
-  readonly #known = new Map<string, Methods>();
+  readonly #known = new BoundedMap<string, Methods>(callersMax);
   /** The last entry of `#known`. Most ports have one caller, whose calls need no lookup. */
   #latest: { readonly credentials: Credentials; readonly methods: Methods } | undefined;
 
@@ -37,13 +38,8 @@ export class Callers {
     if (this.#latest !== undefined && isSameCaller(this.#latest.credentials, credentials)) return this.#latest.methods;
     const id = JSON.stringify([credentials.token, credentials.commonName]);
     const methods = this.#known.get(id) ?? this.#servicesOf(this.#server.as(credentials));
-    this.#known.delete(id);
-    this.#known.set(id, methods); // move it to the most recently used position
+    this.#known.setNewest(id, methods);
     this.#latest = { credentials, methods };
-    if (this.#known.size > callersMax) {
-      const [oldest = ""] = this.#known.keys();
-      this.#known.delete(oldest);
-    }
     return methods;
   }
 }

@@ -1,12 +1,13 @@
 import * as proto from "@triarch/etcd-proto";
-import type { AuthApi, EtcdServer } from "@triarch/etcd-server/internal";
+import type { AuthApi, EtcdServer } from "@triarch/etcd-server";
+import type { MessageType } from "@triarch/protobuf";
 import { unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 
 /** The Auth service. `server.auth` is read on each call, because the getter throws once the store has stopped. */
 export function authService(server: Pick<EtcdServer, "auth">): Service {
   const done = <In, InInit>(
-    input: proto.MessageType<In, InInit>,
+    input: MessageType<In, InInit>,
     call: (auth: AuthApi, request: In) => Promise<proto.AuthDoneResponse>,
   ): Method => unary(input, proto.AuthDoneResponse, async (request) => call(server.auth, request));
   return {

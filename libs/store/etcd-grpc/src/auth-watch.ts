@@ -1,5 +1,5 @@
 import { AuthError } from "@triarch/etcd-auth";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { grpcCodes } from "./status.ts";
 
 /**

@@ -1,5 +1,5 @@
 // The `grpc_server_*` metrics. Every call updates all three, so their labels are formatted once per method.
-import { Buckets, familyHead, labelText, sampleText, type Family, type Registry } from "@triarch/telemetry/internal";
+import { Buckets, familyHead, labelText, sampleText, type Family, type Registry } from "@triarch/telemetry";
 import type { Method } from "./grpc-server.ts";
 import { grpcCodes } from "./status.ts";
 

@@ -1,7 +1,7 @@
 // The response side of one gRPC call: its deadline, messages and status.
 import { once } from "node:events";
 import { constants, type ServerHttp2Stream } from "node:http2";
-import { encodeFrame, frameHeader, messageBytes, statusTrailers } from "@triarch/grpc-framing";
+import { encodeFrame, frameHeader, messageBytes, statusTrailers } from "@triarch/grpc";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import { responseSent } from "./ping-guard.ts";
 import { mayWrite, writeDeadlineGraceMs, writeFailure } from "./resend-safety.ts";

@@ -1,10 +1,9 @@
 // A small etcd client for one endpoint, with the calls that the triarch CLI needs.
-import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
-import type { MessageType } from "@triarch/etcd-proto";
-import { statusOf } from "@triarch/grpc-framing";
+import { GrpcClient, method } from "@triarch/grpc";
 import type { WithPlatform } from "@triarch/platform";
-import { encodeFrame, FrameDecoder, receiveBytesMax } from "./frames.ts";
+import type { MessageType, Value } from "@triarch/protobuf";
+import { receiveBytesMax } from "./frames.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
 /** The largest message accepted from a server. */
@@ -26,7 +25,7 @@ export interface EtcdClientOptions {
 export interface EtcdClient {
   status(): Promise<proto.StatusResponse>;
   /** @param options.linearizable false reads the member's own view, which needs no quorum */
-  memberList(options?: { readonly linearizable: boolean }): Promise<proto.Value<typeof proto.MemberListResponse>>;
+  memberList(options?: { readonly linearizable: boolean }): Promise<Value<typeof proto.MemberListResponse>>;
   /** Membership changes. Rejections carry etcd's codes and messages. */
   memberAdd(request: proto.MemberAddRequestInit): Promise<proto.MemberAddResponse>;
   memberRemove(id: bigint): Promise<void>;
@@ -50,89 +49,31 @@ export interface EtcdClient {
 
 export function connectEtcd(options: EtcdClientOptions, { platform }: WithPlatform): EtcdClient {
   const timeoutMs = options.timeoutMs ?? 5_000;
-  let session: ClientHttp2Session | undefined;
-  /** Destroys the session's socket. */
-  let disconnect = new AbortController();
-
-  function open(path: string): ClientHttp2Stream {
-    if (session === undefined || session.closed || session.destroyed) {
-      disconnect = new AbortController();
-      const abortable: object = { signal: disconnect.signal };
-      session = platform.network.connectHttp2(options.url, {
-        ...abortable,
-        ...(options.tls === undefined
-          ? {}
-          : {
-              ca: options.tls.caPem,
-              cert: options.tls.certificatePem,
-              key: options.tls.keyPem,
-              allowPartialTrustChain: true,
-            }),
-      });
+  const { url, tls } = options;
+  const trust = tls && { ca: tls.caPem, cert: tls.certificatePem, key: tls.keyPem, allowPartialTrustChain: true };
+  const client = new GrpcClient({
+    name: url,
+    timers: platform.timers,
+    requestBytesMax,
+    responseBytesMax,
+    connect(signal) {
+      const abortable: object = { signal };
+      const session = platform.network.connectHttp2(url, { ...abortable, ...trust });
       if (options.unref === true) session.unref();
-      session.on("error", () => undefined); // each stream reports the error to its caller
-    }
-    return session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" });
-  }
+      return session;
+    },
+  });
 
-  async function* call<Out, OutInit>(
-    path: string,
-    request: Uint8Array,
-    output: MessageType<Out, OutInit>,
-    signal?: AbortSignal,
-  ): AsyncGenerator<Out> {
-    if (signal?.aborted === true) throw abortError(signal.reason);
-    if (request.length > requestBytesMax) {
-      const text = `grpc: trying to send message larger than max (${request.length} vs. ${requestBytesMax})`;
-      throw new GrpcError(grpcCodes.resourceExhausted, text);
-    }
-    const stream = open(path);
-    let status: GrpcError | undefined = new GrpcError(
-      grpcCodes.unavailable,
-      `${options.url}: the call ended without a status`,
-    );
-    const readStatus = (headers: Record<string, unknown>): void => {
-      const received = statusOf(headers);
-      if (received === undefined) return;
-      status = received.code === grpcCodes.ok ? undefined : new GrpcError(received.code, received.message ?? "");
-    };
-    stream.on("response", readStatus);
-    stream.on("trailers", readStatus);
-    const abort = (): void => {
-      stream.destroy(abortError(signal?.reason));
-    };
-    signal?.addEventListener("abort", abort, { once: true });
-    const decoder = new FrameDecoder(responseBytesMax);
-    try {
-      stream.end(encodeFrame(request));
-      for await (const chunk of stream as AsyncIterable<Buffer>) {
-        for (const message of decoder.push(chunk)) yield output.decode(message);
-      }
-    } catch (error) {
-      if (error instanceof GrpcError) throw error;
-      throw new GrpcError(
-        grpcCodes.unavailable,
-        `${options.url}: ${error instanceof Error ? error.message : String(error)}`,
-        { cause: error },
-      );
-    } finally {
-      signal?.removeEventListener("abort", abort);
-      stream.destroy();
-    }
-    if (status !== undefined) throw status;
-  }
-
-  async function unary<In, InInit, Out, OutInit>(
+  function unary<In, InInit, Out, OutInit>(
     path: string,
     input: MessageType<In, InInit>,
     request: InInit,
     output: MessageType<Out, OutInit>,
   ): Promise<Out> {
     const signal = platform.timers.timeout(timeoutMs);
-    let response: Out | undefined;
-    for await (const message of call(path, input.encode(request), output, signal)) response = message;
-    if (response === undefined) throw new GrpcError(grpcCodes.internal, `${path} responded without a message`);
-    return response;
+    return client.call(method(path, input, output), request, { signal }).catch((error: unknown) => {
+      throw callError(error, signal);
+    });
   }
 
   return {
@@ -181,27 +122,25 @@ export function connectEtcd(options: EtcdClientOptions, { platform }: WithPlatfo
     },
     async *snapshot(signal) {
       let remaining = -1;
-      const request = proto.SnapshotRequest.encode({});
-      for await (const part of call("/etcdserverpb.Maintenance/Snapshot", request, proto.SnapshotResponse, signal)) {
-        remaining = part.remainingBytes;
-        yield part.blob;
+      const snapshot = method("/etcdserverpb.Maintenance/Snapshot", proto.SnapshotRequest, proto.SnapshotResponse);
+      try {
+        for await (const part of client.stream(snapshot, {}, { signal })) {
+          remaining = part.remainingBytes;
+          yield part.blob;
+        }
+      } catch (error) {
+        throw callError(error, signal);
       }
       if (remaining !== 0) throw new GrpcError(grpcCodes.dataLoss, `the snapshot ended ${remaining} bytes early`);
     },
-    close: () =>
-      new Promise((resolve) => {
-        if (session === undefined || session.destroyed) return resolve();
-        session.once("close", () => resolve());
-        const isConnecting = session.connecting;
-        session.destroy();
-        // The session would wait for its socket to flush, which takes minutes if the host is gone.
-        if (isConnecting) disconnect.abort();
-      }),
+    close: () => client.closeAndWait(),
   };
 }
 
-function abortError(reason: unknown): GrpcError {
-  const late = reason instanceof Error && reason.name === "TimeoutError";
+/** The shared client rejects with the reason of a signal, for which callers expect a gRPC code. */
+function callError(error: unknown, signal: AbortSignal | undefined): unknown {
+  if (signal?.aborted !== true || error !== signal.reason) return error;
+  const late = error instanceof Error && error.name === "TimeoutError";
   return late
     ? new GrpcError(grpcCodes.deadlineExceeded, "request timed out")
     : new GrpcError(grpcCodes.cancelled, "cancelled by the caller");

@@ -1,6 +1,6 @@
 // The Cluster service. Any member accepts membership changes, and the store forwards them to the leader.
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { unary } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 

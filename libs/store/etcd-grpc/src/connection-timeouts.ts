@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
-import { StalledReaders } from "@triarch/listener/internal";
+import { StalledReaders } from "@triarch/net";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { PortLimits } from "./port-limits.ts";
 

@@ -1,8 +1,8 @@
 // Metrics under the names that existing etcd dashboards and alerts use. The store adds its own metrics, such as WAL
 // sync duration, to the same registry.
 import type { Socket } from "node:net";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
-import { Counter, Gauge, type Registry } from "@triarch/telemetry/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
+import { Counter, Gauge, type Registry } from "@triarch/telemetry";
 import { CallMetrics } from "./call-metrics.ts";
 import type { Method } from "./grpc-server.ts";
 

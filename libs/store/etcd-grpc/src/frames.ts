@@ -1,8 +1,8 @@
 // The shared gRPC framing, with etcd's size limit and error messages.
-import { FrameDecoder as SharedFrameDecoder, type FrameFailure } from "@triarch/grpc-framing";
+import { FrameDecoder as SharedFrameDecoder, type FrameFailure } from "@triarch/grpc";
 import { GrpcError, grpcCodes } from "./status.ts";
 
-export { encodeFrame } from "@triarch/grpc-framing";
+export { encodeFrame } from "@triarch/grpc";
 
 /** The largest message that the server accepts: etcd's 1.5 MiB request limit plus 512 KiB of overhead. */
 export const receiveBytesMax = 2_097_152;

@@ -3,7 +3,7 @@
 // documentation of its gRPC gateway.
 import type { Writable } from "node:stream";
 import { parseUntrustedJson } from "@triarch/base";
-import { DecodeError } from "@triarch/etcd-proto";
+import { DecodeError } from "@triarch/protobuf";
 import { tokenOf, type Callers, type Methods } from "./auth-callers.ts";
 import { receiveBytesMax } from "./frames.ts";
 import { sendBufferBytesMax, type CallContext, type Method, type Outgoing } from "./grpc-server.ts";

@@ -1,9 +1,9 @@
 // gRPC on node:http2: unary, server-streaming and bidirectional methods from one table. Measured at 26 us of server CPU per
 // unary call against 46 us for @grpc/grpc-js (ADR 4).
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
-import type { JsonValue, MessageType } from "@triarch/etcd-proto";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
+import type { JsonValue, MessageType } from "@triarch/protobuf";
 import { Call, piecesOf, type Encode, type Outgoing } from "./call.ts";
 import type { PartialMessages } from "./partial-messages.ts";
 import { RequestReader } from "./request-reader.ts";

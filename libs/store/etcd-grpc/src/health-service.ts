@@ -1,6 +1,6 @@
 // grpc.health.v1.Health. The only service name is the empty one, which covers the whole server.
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { Platform } from "@triarch/platform";
 import { serverStream, unary } from "./grpc-server.ts";
 import type { Service } from "./services.ts";

@@ -1,6 +1,7 @@
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { MvccError, txnOperationsMax } from "@triarch/mvcc";
+import { withinMessageLimit } from "@triarch/protobuf";
 import { unary } from "./grpc-server.ts";
 import { rangeMethod } from "./range-response.ts";
 import { rangeStream } from "./range-stream.ts";
@@ -30,7 +31,7 @@ export function kvService(server: EtcdServer): Service {
 
 /** Stops decoding a transaction that is far over the operation limit. The store checks the exact limit. */
 function boundedTxn(decode: () => proto.TxnRequest): proto.TxnRequest {
-  const request = proto.withinMessageLimit(txnMessagesMax, decode);
+  const request = withinMessageLimit(txnMessagesMax, decode);
   if (request === undefined) throw new MvccError({ code: "tooManyOps", operationsMax: txnOperationsMax });
   return request;
 }

@@ -1,7 +1,7 @@
 // The `hasleader` header: a client that sends it does not want to wait on a partitioned member. An election is not a
 // partition, so new calls are held and open streams stay open until the member has had no leader for a grace period.
 import type { IncomingHttpHeaders } from "node:http2";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import { GrpcError, grpcCodes } from "./status.ts";
 

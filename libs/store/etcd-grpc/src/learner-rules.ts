@@ -1,7 +1,7 @@
 // A learner does not vote and may lag, so it serves only requests that tolerate that. Source: etcd
 // server/etcdserver/api/v3rpc/interceptor.go.
 import type { RangeRequest } from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { CallContext, Method, Outgoing } from "./grpc-server.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 

@@ -1,5 +1,5 @@
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { bidi, unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 import { grpcErrorOf } from "./status.ts";

@@ -1,5 +1,5 @@
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { serverStream, unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";

@@ -1,8 +1,8 @@
 // The etcd port's non-gRPC endpoints for operators, probes and load balancers, over HTTP/1.1 or HTTP/2.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
+import type { Logger, Registry } from "@triarch/telemetry";
 import type { Callers } from "./auth-callers.ts";
 import { isGatewayPath, serveGateway } from "./gateway.ts";
 import { respond, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";

@@ -2,7 +2,7 @@
  * Limits on the resources that slow or numerous clients can hold. Trickling bytes never extends a request's timeout.
  */
 export interface PortLimits {
-  /** Shared among source addresses, see `@triarch/listener`. */
+  /** Shared among source addresses, see `@triarch/net`. */
   readonly connectionsMax: number;
   /** For each of: the TLS handshake, the HTTP/2 preface, and the next HTTP/1.1 request head. */
   readonly handshakeTimeoutMs: number;

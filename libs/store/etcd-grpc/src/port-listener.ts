@@ -3,10 +3,10 @@ import type { RequestListener } from "node:http";
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { limitConnections } from "@triarch/listener/internal";
-import { ClientGuard, followSecureContext } from "@triarch/pki/internal";
+import { limitConnections } from "@triarch/net";
+import { ClientGuard, followSecureContext } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { ConnectionTimeouts } from "./connection-timeouts.ts";
 import { defaultPortLimits, type PortLimits } from "./port-limits.ts";
 

@@ -1,7 +1,7 @@
 // Health checks: etcd's legacy `/health`, and the individual checks of `/livez` and `/readyz`. Source: etcd
 // server/etcdserver/api/etcdhttp/health.go.
 import { AlarmAction, AlarmType } from "@triarch/etcd-proto";
-import { EtcdServerError, type EtcdServer } from "@triarch/etcd-server/internal";
+import { EtcdServerError, type EtcdServer } from "@triarch/etcd-server";
 import { isServing } from "./health-service.ts";
 
 type Probed = Pick<EtcdServer, "alarm" | "hasState" | "isLearner" | "leaderId" | "range" | "readBarrier">;

@@ -15,7 +15,7 @@ import {
   type RangeResponse,
   type ResponseHeader,
 } from "@triarch/etcd-proto";
-import { EtcdServerError, type EtcdServer } from "@triarch/etcd-server/internal";
+import { EtcdServerError, type EtcdServer } from "@triarch/etcd-server";
 import { GrpcError, grpcCodes, grpcErrorOf } from "./status.ts";
 
 /** The store operations that a queue needs. */

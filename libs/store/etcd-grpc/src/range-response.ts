@@ -2,7 +2,7 @@
 // read.
 import { concatBytes } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { EncodedRange } from "@triarch/mvcc";
 import type { Method } from "./grpc-server.ts";
 

@@ -1,7 +1,8 @@
 // etcdserverpb.KV/RangeStream: a range in pieces, all at one revision.
 import { concatBytes } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
+import type { Init } from "@triarch/protobuf";
 import { serverStream, type Method, type Outgoing } from "./grpc-server.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
@@ -25,7 +26,7 @@ export function rangeStream(server: Pick<EtcdServer, "range">): Method {
 async function streamRange(
   server: Pick<EtcdServer, "range">,
   request: proto.RangeRequest,
-  out: Outgoing<proto.Init<typeof proto.RangeStreamResponse>>,
+  out: Outgoing<Init<typeof proto.RangeStreamResponse>>,
   signal: AbortSignal,
 ): Promise<void> {
   rejectUnsupported(request);

@@ -1,7 +1,7 @@
 // etcd's Go client resends any call that ends with CANCELLED or DEADLINE_EXCEEDED while its own deadline has not passed.
 // The server cannot know whether it has, so a call that may write never gets either status. See
 // docs/internals/client-failover.md.
-import { EtcdServerError } from "@triarch/etcd-server/internal";
+import { EtcdServerError } from "@triarch/etcd-server";
 import { grpcCodes, grpcErrorOf, type GrpcError } from "./status.ts";
 
 /**

@@ -1,5 +1,5 @@
 // Combines all services into one method table.
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { Platform } from "@triarch/platform";
 import { authService } from "./auth-service.ts";
 import { clusterService } from "./cluster-service.ts";

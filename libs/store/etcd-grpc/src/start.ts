@@ -1,9 +1,9 @@
 // The etcd port: gRPC and plain HTTP on one listener.
 import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http2";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import type { WithPlatform } from "@triarch/platform";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { Logger, Registry } from "@triarch/telemetry";
 import { Callers, credentialsOf, type Methods } from "./auth-callers.ts";
 import { etcdMetrics } from "./etcd-metrics.ts";
 import { serveStream, type Dispatcher } from "./grpc-server.ts";

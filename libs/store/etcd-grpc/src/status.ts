@@ -1,22 +1,11 @@
 // The mapping from the store's failures to gRPC status codes.
 import { AuthError } from "@triarch/etcd-auth";
-import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server/internal";
-import { DecodeError } from "@triarch/etcd-proto";
-import { grpcCodes } from "@triarch/grpc-framing";
+import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server";
+import { grpcCodes, GrpcError } from "@triarch/grpc";
 import { MvccError } from "@triarch/mvcc";
+import { DecodeError } from "@triarch/protobuf";
 
-export { grpcCodes };
-
-/** Ends a call with a status code and a message, both of which clients match on. */
-export class GrpcError extends Error {
-  override readonly name = "GrpcError";
-  readonly code: number;
-
-  constructor(code: number, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.code = code;
-  }
-}
+export { grpcCodes, GrpcError };
 
 /**
  * etcd maps `tooManyRequests` and `notEnoughStartedMembers` to client-side error values, so they are sent as Unknown

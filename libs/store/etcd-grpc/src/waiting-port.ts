@@ -1,8 +1,8 @@
 // The etcd port of a member that has no data yet. Clients get the reason instead of a connection error.
 import type { ServerHttp2Stream } from "node:http2";
-import { statusTrailers } from "@triarch/grpc-framing";
+import { statusTrailers } from "@triarch/grpc";
 import type { WithPlatform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { respond, http1Exchange, http2Exchange, type HttpExchange } from "./http-exchange.ts";
 import { PortListener, type PortTls } from "./port-listener.ts";
 import type { EtcdGrpc } from "./start.ts";

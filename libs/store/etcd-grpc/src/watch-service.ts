@@ -15,7 +15,7 @@ import {
   type WatchCreateRequest,
   type WatchResponseInit,
 } from "@triarch/etcd-proto";
-import type { EtcdServer, ServerWatch } from "@triarch/etcd-server/internal";
+import type { EtcdServer, ServerWatch } from "@triarch/etcd-server";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import { watchDenialReason } from "./auth-watch.ts";
 import { bidi, type BidiControl, type BidiHandler, type Outgoing } from "./grpc-server.ts";

@@ -1,5 +1,6 @@
 import { connect, type ClientHttp2Session } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
+import type { Init, MessageType } from "@triarch/protobuf";
 import { RawCall } from "./raw-call.ts";
 
 /** The result of a call, without the header and token, which differ between any two clusters. */
@@ -47,7 +48,7 @@ const methods = {
 } as const;
 
 export type MethodName = keyof typeof methods;
-export type RequestOf<M extends MethodName> = proto.Init<(typeof methods)[M][1]>;
+export type RequestOf<M extends MethodName> = Init<(typeof methods)[M][1]>;
 
 const unavailable = 14;
 const attemptsMax = 5;
@@ -85,8 +86,8 @@ export class AuthClient {
   ): Promise<Outcome> {
     const [path, input, output] = methods[method];
     const types = { input, output } as unknown as {
-      readonly input: proto.MessageType<unknown, unknown>;
-      readonly output: proto.MessageType<unknown, unknown>;
+      readonly input: MessageType<unknown, unknown>;
+      readonly output: MessageType<unknown, unknown>;
     };
     const call = new RawCall(this.#session, `/etcdserverpb.${path}`, types, headers);
     call.send(request);
@@ -121,10 +122,7 @@ export class AuthClient {
    * Watches until the first response.
    * @param user whose token to send; an invalid token if the user has none, and no token for ""
    */
-  async watch(
-    request: NonNullable<proto.Init<typeof proto.WatchRequest>["createRequest"]>,
-    user: string,
-  ): Promise<unknown> {
+  async watch(request: NonNullable<Init<typeof proto.WatchRequest>["createRequest"]>, user: string): Promise<unknown> {
     const call = this.openWatch(user === "" ? {} : { token: this.token(user) });
     call.send({ createRequest: request });
     await call.until((received) => received.length > 0);
@@ -134,7 +132,7 @@ export class AuthClient {
 
   openWatch(
     headers: Readonly<Record<string, string>> = {},
-  ): RawCall<proto.WatchRequest, proto.Init<typeof proto.WatchRequest>, proto.WatchResponse, proto.WatchResponseInit> {
+  ): RawCall<proto.WatchRequest, Init<typeof proto.WatchRequest>, proto.WatchResponse, proto.WatchResponseInit> {
     const types = { input: proto.WatchRequest, output: proto.WatchResponse };
     return new RawCall(this.#session, "/etcdserverpb.Watch/Watch", types, headers);
   }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { restoreIntoDataDir } from "@triarch/etcd-server/internal";
+import { restoreMember } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
 import { AuthClient } from "./auth-client.ts";
 import { keyRangeOf, setUp } from "./auth-setup.ts";
@@ -101,7 +101,7 @@ t.test(
       },
     );
     const members = [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }];
-    await restoreIntoDataDir({ file, dataDir: join(dir, "data"), members, clusterToken: "restored" }, { platform });
+    await restoreMember(platform, { file, dataDir: join(dir, "data"), members, clusterToken: "restored" });
     const port = await openPlainPort(await startLoneStore(dir, { clusterToken: "restored" }));
     t.teardown(() => port.close());
     const here = new AuthClient(port.url);

@@ -1,5 +1,5 @@
 import t from "tap";
-import { Registry } from "@triarch/telemetry/internal";
+import { Registry } from "@triarch/telemetry";
 import { CallMetrics } from "../src/call-metrics.ts";
 import { grpcCodes } from "../src/status.ts";
 

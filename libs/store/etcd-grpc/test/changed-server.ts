@@ -1,4 +1,4 @@
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 
 /** Returns the server with some methods replaced, also in the views that `as` returns. */
 export function changed(server: EtcdServer, methods: Partial<EtcdServer>): EtcdServer {

@@ -4,9 +4,9 @@ import type { AddressInfo } from "node:net";
 import t from "tap";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
-import type { KeyPair } from "@triarch/pki/internal";
+import type { KeyPair } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
-import { connectEtcd, GrpcError, type EtcdClient } from "../src/internal.ts";
+import { connectEtcd, GrpcError, type EtcdClient } from "../src/index.ts";
 import { startEtcdPort } from "./etcd-port.ts";
 
 const port = await startEtcdPort(t.testdir({}));
@@ -103,9 +103,12 @@ t.test("a snapshot stream ends when it is cancelled", async (t) => {
 t.test("an untrusted certificate, a closed port and a silent port give errors that name the endpoint", async (t) => {
   await t.rejects(connect(t, port.url, port.untrustedClient).status(), {
     code: 14,
-    message: new RegExp(`^${port.url}: `),
+    message: new RegExp(`^cannot reach ${port.url}: `),
   });
-  await t.rejects(connect(t, "https://127.0.0.1:1").status(), { code: 14, message: /^https:\/\/127.0.0.1:1: / });
+  await t.rejects(connect(t, "https://127.0.0.1:1").status(), {
+    code: 14,
+    message: /^cannot reach https:\/\/127.0.0.1:1: /,
+  });
   const silent = createServer(() => undefined);
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   t.teardown(() => silent.close());

@@ -3,7 +3,8 @@
 import { connect } from "node:http2";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { nestingDepthMax, TxnRequest, TxnResponse, type TxnRequestInit } from "@triarch/etcd-proto";
+import { TxnRequest, TxnResponse, type TxnRequestInit } from "@triarch/etcd-proto";
+import { nestingDepthMax } from "@triarch/protobuf";
 import { startPlainPort } from "./plain-port.ts";
 import { RawCall } from "./raw-call.ts";
 

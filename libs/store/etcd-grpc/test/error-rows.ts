@@ -1,6 +1,6 @@
 import { utf8 } from "@triarch/base";
 import { DowngradeAction, type TxnRequestInit } from "@triarch/etcd-proto";
-import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server/internal";
+import { EtcdServerError, type EtcdServerFailure } from "@triarch/etcd-server";
 import type { AuthClient, Outcome } from "./auth-client.ts";
 import { keyRangeOf } from "./auth-setup.ts";
 

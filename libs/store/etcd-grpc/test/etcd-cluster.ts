@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { startStoreMember, type RunningStore } from "@triarch/etcd-server/internal";
+import { startStoreMember, type RunningStore } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePorts } from "@triarch/test-ports";
+import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-support";
 import { etcdctlFor, testCredentials, openPort, type Credentials, type CtlRun, type EtcdPort } from "./etcd-port.ts";
 import { bcryptCost } from "./lone-store.ts";
 

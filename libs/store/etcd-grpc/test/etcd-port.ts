@@ -1,11 +1,11 @@
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startStoreMember, type EtcdServer, type RunningStore } from "@triarch/etcd-server/internal";
-import { createCa, issueCertificate, type KeyPair } from "@triarch/pki/internal";
+import { startStoreMember, type EtcdServer, type RunningStore } from "@triarch/etcd-server";
+import { createCa, issueCertificate, type KeyPair } from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createRegistry, silentLogger } from "@triarch/telemetry/internal";
-import { startEtcdGrpc, type EtcdGrpcOptions } from "../src/internal.ts";
+import { createRegistry, silentLogger } from "@triarch/telemetry";
+import { startEtcdGrpc, type EtcdGrpcOptions } from "../src/index.ts";
 import { bcryptCost } from "./lone-store.ts";
 
 /** One member on a disk of its own behind a real port with mutual TLS. */

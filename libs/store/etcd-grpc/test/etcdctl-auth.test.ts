@@ -1,6 +1,6 @@
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
-import { issueCertificate } from "@triarch/pki/internal";
+import { issueCertificate } from "@triarch/pki";
 import { etcdctlFor, testCredentials, needsEtcdctl, openPort, type CtlRun } from "./etcd-port.ts";
 import { startLoneStore } from "./lone-store.ts";
 

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
-import type { EtcdServer } from "@triarch/etcd-server/internal";
+import type { EtcdServer } from "@triarch/etcd-server";
 import { connectionFlags, testCredentials, openPort } from "./etcd-port.ts";
 import { startLoneStore } from "./lone-store.ts";
 import { laterPrograms } from "./real-etcd.ts";

@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
-import { startStoreMember } from "@triarch/etcd-server/internal";
+import { startStoreMember } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePort } from "@triarch/test-ports";
-import { connectEtcd, GrpcError } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { freePort } from "@triarch/test-support";
+import { connectEtcd, GrpcError } from "../src/index.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { needsEtcdctl, openPort, type CtlRun } from "./etcd-port.ts";
 

@@ -1,6 +1,6 @@
 import t from "tap";
 import { concatBytes, seededRng, type Rng } from "@triarch/base";
-import { decodeGrpcMessage, encodeGrpcMessage } from "@triarch/grpc-framing";
+import { decodeGrpcMessage, encodeGrpcMessage } from "@triarch/grpc";
 import { encodeFrame, FrameDecoder, receiveBytesMax } from "../src/frames.ts";
 import { grpcTimeoutMs } from "../src/grpc-server.ts";
 

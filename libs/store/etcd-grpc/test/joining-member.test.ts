@@ -1,11 +1,11 @@
 // A member that joins, and has heard from no peer.
 import { MessageChannel } from "node:worker_threads";
-import { connectStore, serveStore, startStoreMember, StoreError } from "@triarch/etcd-server/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePorts } from "@triarch/test-ports";
+import { connectStore, serveStore, startStoreMember, StoreError } from "@triarch/etcd-server";
+import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-support";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { connectEtcd } from "../src/internal.ts";
+import { connectEtcd } from "../src/index.ts";
 import { openPlainPort } from "./plain-port.ts";
 
 const peerPorts = await freePorts(2);

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { createHmac, generateKeyPairSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import t, { type Test } from "tap";
-import { parseAuthToken } from "@triarch/etcd-server/internal";
+import { parseAuthToken } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
 import { AuthClient, type Outcome } from "./auth-client.ts";
 import { keyRangeOf, setUp } from "./auth-setup.ts";

@@ -131,7 +131,7 @@ t.test("the watch cache: list as a stream, watch from there, progress on request
   watch.stream.destroy();
 });
 
-t.test("events live on a lease of their own; masters register on theirs", async (t) => {
+t.test("events live on a lease of their own; servers register on theirs", async (t) => {
   const grant = { input: proto.LeaseGrantRequest, output: proto.LeaseGrantResponse };
   const { received } = await callOnce(session, "/etcdserverpb.Lease/LeaseGrant", grant, { ttl: 3_660 });
   const lease = received[0]?.id ?? 0n;

@@ -2,6 +2,7 @@ import t from "tap";
 import { utf8 } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
 import { systemPlatform } from "@triarch/platform";
+import type { Init } from "@triarch/protobuf";
 import { LeaderMonitor } from "../src/leader-monitor.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { callOnce, openSession, RawCall } from "./raw-call.ts";
@@ -25,12 +26,7 @@ t.test("hasleader: without a leader calls fail at once and open streams end; oth
   t.teardown(() => session.destroy());
   const open = (
     headers: Record<string, string>,
-  ): RawCall<
-    proto.WatchRequest,
-    proto.Init<typeof proto.WatchRequest>,
-    proto.WatchResponse,
-    proto.WatchResponseInit
-  > => {
+  ): RawCall<proto.WatchRequest, Init<typeof proto.WatchRequest>, proto.WatchResponse, proto.WatchResponseInit> => {
     const call = new RawCall(session, watchPath, watch, headers);
     call.send({ createRequest: { key: utf8("a") } });
     return call;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { startStoreMember, type RunningStore, type MemberOptions } from "@triarch/etcd-server/internal";
+import { startStoreMember, type RunningStore, type MemberOptions } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 
 /** The least that bcrypt allows. The default costs 100 ms for each password. */
 export const bcryptCost = 4;

@@ -1,6 +1,6 @@
 import { request } from "node:https";
 import t from "tap";
-import type { KeyPair } from "@triarch/pki/internal";
+import type { KeyPair } from "@triarch/pki";
 import { AlarmAction, AlarmType } from "@triarch/etcd-proto";
 import { startEtcdPort } from "./etcd-port.ts";
 import { openSession } from "./raw-call.ts";

@@ -1,7 +1,7 @@
-import type { EtcdServer, RunningStore } from "@triarch/etcd-server/internal";
+import type { EtcdServer, RunningStore } from "@triarch/etcd-server";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createRegistry, silentLogger } from "@triarch/telemetry/internal";
-import { startEtcdGrpc } from "../src/internal.ts";
+import { createRegistry, silentLogger } from "@triarch/telemetry";
+import { startEtcdGrpc } from "../src/index.ts";
 import { startLoneStore } from "./lone-store.ts";
 
 /** One member behind a plaintext port, for tests that talk to real etcd in the same way. */

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, type ClientHttp2Session, type ClientHttp2Stream, type OutgoingHttpHeaders } from "node:http2";
-import type { MessageType } from "@triarch/etcd-proto";
-import { decodeGrpcMessage } from "@triarch/grpc-framing";
+import { decodeGrpcMessage } from "@triarch/grpc";
+import type { MessageType } from "@triarch/protobuf";
 import { encodeFrame, FrameDecoder } from "../src/frames.ts";
 import type { EtcdPort } from "./etcd-port.ts";
 

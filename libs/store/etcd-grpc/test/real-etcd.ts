@@ -2,8 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { once } from "node:events";
 import { join } from "node:path";
-import { programsFolder } from "@triarch/test-support";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts, programsFolder } from "@triarch/test-support";
 import { bcryptCost } from "./lone-store.ts";
 
 /** One real etcd on loopback, in plain text. */

@@ -4,6 +4,7 @@ import t from "tap";
 import { concatBytes, seededRng, utf8, type Rng } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
 import { systemPlatform } from "@triarch/platform";
+import type { MessageType } from "@triarch/protobuf";
 import { encodeFrame } from "../src/frames.ts";
 import { etcdServices } from "../src/services.ts";
 import { startPlainPort } from "./plain-port.ts";
@@ -81,7 +82,7 @@ const types = { input: proto.RangeRequest, output: proto.HealthCheckResponse };
 /** Responses are not decoded, because they may be of any type. */
 class Call extends RawCall<unknown, never, unknown, unknown> {
   constructor(path: string, to: ClientHttp2Session = session) {
-    const skip = { ...types.output, decode: () => undefined } as unknown as proto.MessageType<unknown, unknown>;
+    const skip = { ...types.output, decode: () => undefined } as unknown as MessageType<unknown, unknown>;
     super(to, path, { input: skip, output: skip }, { "grpc-timeout": "2S" });
   }
 }

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
 import t from "tap";
-import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import { connectEtcd } from "@triarch/etcd-grpc";
 import { systemPlatform as platform } from "@triarch/platform";
 
 /** It never accepts. Once its backlog is full, the kernel drops further connection attempts, as for a host that is off. */

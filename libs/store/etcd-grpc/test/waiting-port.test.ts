@@ -3,8 +3,8 @@ import t from "tap";
 import { utf8 } from "@triarch/base";
 import * as proto from "@triarch/etcd-proto";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { startWaitingPort } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { startWaitingPort } from "../src/index.ts";
 import { etcdctlFor, testCredentials, needsEtcdctl } from "./etcd-port.ts";
 import { callOnce, RawCall } from "./raw-call.ts";
 

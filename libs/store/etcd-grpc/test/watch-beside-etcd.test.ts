@@ -2,6 +2,7 @@ import { connect } from "node:http2";
 import * as proto from "@triarch/etcd-proto";
 import { utf8 } from "@triarch/base";
 import t, { type Test } from "tap";
+import type { Init } from "@triarch/protobuf";
 import { AuthClient } from "./auth-client.ts";
 import { keyRangeOf, setUp } from "./auth-setup.ts";
 import { startPlainPort } from "./plain-port.ts";
@@ -101,7 +102,7 @@ t.test("an open watch continues after its user loses read permission, and a new 
 });
 
 t.test("invalid create requests are rejected", async (t) => {
-  const requests: readonly proto.Init<typeof proto.WatchRequest>["createRequest"][] = [
+  const requests: readonly Init<typeof proto.WatchRequest>["createRequest"][] = [
     keyRangeOf("b", "a"),
     { ...keyRangeOf("a"), watchId: 7 },
     { ...keyRangeOf("a"), watchId: 7 },

@@ -1,7 +1,6 @@
 /** Messages of `etcdserverpb.Auth`, and `authpb`'s rows. Source: etcd api/etcdserverpb/rpc.proto, api/authpb/auth.proto. */
-import * as f from "./fields.ts";
+import { defineMessage, field as f, type Value } from "@triarch/protobuf";
 import { ResponseHeader } from "./kv.ts";
-import { defineMessage, type Value } from "./message.ts";
 
 export const PermissionType = { read: 0, write: 1, readWrite: 2 } as const;
 export const Permission = defineMessage(
@@ -11,27 +10,27 @@ export const Permission = defineMessage(
 );
 export type Permission = Value<typeof Permission>;
 
-export const UserAddOptions = defineMessage("authpb.UserAddOptions", { noPassword: f.bool(1) });
-export type UserAddOptions = Value<typeof UserAddOptions>;
+const UserAddOptions = defineMessage("authpb.UserAddOptions", { noPassword: f.boolean(1) });
+type UserAddOptions = Value<typeof UserAddOptions>;
 
 /** A row of the bucket `authUsers`. */
 export const AuthUser = defineMessage("authpb.User", {
   name: f.bytes(1),
   password: f.bytes(2),
-  roles: f.repeatedString(3),
-  options: f.message(4, () => UserAddOptions),
+  roles: f.strings(3),
+  options: f.nested(4, () => UserAddOptions),
 });
 export type AuthUser = Value<typeof AuthUser>;
 
 /** A row of the bucket `authRoles`. */
 export const AuthRole = defineMessage(
   "authpb.Role",
-  { name: f.bytes(1), keyPermission: f.repeatedMessage(2, () => Permission) },
+  { name: f.bytes(1), keyPermission: f.list(2, () => Permission) },
   { jsonNames: { keyPermission: "keyPermission" } },
 );
 export type AuthRole = Value<typeof AuthRole>;
 
-const header = { header: f.message(1, () => ResponseHeader) };
+const header = { header: f.nested(1, () => ResponseHeader) };
 
 export const AuthEnableRequest = defineMessage("etcdserverpb.AuthEnableRequest", {});
 export type AuthEnableRequest = Value<typeof AuthEnableRequest>;
@@ -57,7 +56,7 @@ export const AuthUserAddRequest = defineMessage(
   {
     name: f.string(1),
     password: f.string(2),
-    options: f.message(3, () => UserAddOptions),
+    options: f.nested(3, () => UserAddOptions),
     hashedPassword: f.string(4),
   },
   { jsonNames: { hashedPassword: "hashedPassword" } },
@@ -95,7 +94,7 @@ export const AuthRoleDeleteRequest = defineMessage("etcdserverpb.AuthRoleDeleteR
 export type AuthRoleDeleteRequest = Value<typeof AuthRoleDeleteRequest>;
 export const AuthRoleGrantPermissionRequest = defineMessage("etcdserverpb.AuthRoleGrantPermissionRequest", {
   name: f.string(1),
-  perm: f.message(2, () => Permission),
+  perm: f.nested(2, () => Permission),
 });
 export type AuthRoleGrantPermissionRequest = Value<typeof AuthRoleGrantPermissionRequest>;
 export const AuthRoleRevokePermissionRequest = defineMessage("etcdserverpb.AuthRoleRevokePermissionRequest", {
@@ -112,7 +111,7 @@ export const AuthDoneResponse = defineMessage("etcdserverpb.AuthDoneResponse", h
 export type AuthDoneResponse = Value<typeof AuthDoneResponse>;
 export const AuthStatusResponse = defineMessage(
   "etcdserverpb.AuthStatusResponse",
-  { ...header, enabled: f.bool(2), authRevision: f.uint64(3) },
+  { ...header, enabled: f.boolean(2), authRevision: f.uint64(3) },
   { jsonNames: { authRevision: "authRevision" } },
 );
 export type AuthStatusResponse = Value<typeof AuthStatusResponse>;
@@ -123,21 +122,21 @@ export const AuthenticateResponse = defineMessage("etcdserverpb.AuthenticateResp
 export type AuthenticateResponse = Value<typeof AuthenticateResponse>;
 export const AuthUserGetResponse = defineMessage("etcdserverpb.AuthUserGetResponse", {
   ...header,
-  roles: f.repeatedString(2),
+  roles: f.strings(2),
 });
 export type AuthUserGetResponse = Value<typeof AuthUserGetResponse>;
 export const AuthUserListResponse = defineMessage("etcdserverpb.AuthUserListResponse", {
   ...header,
-  users: f.repeatedString(2),
+  users: f.strings(2),
 });
 export type AuthUserListResponse = Value<typeof AuthUserListResponse>;
 export const AuthRoleGetResponse = defineMessage("etcdserverpb.AuthRoleGetResponse", {
   ...header,
-  perm: f.repeatedMessage(2, () => Permission),
+  perm: f.list(2, () => Permission),
 });
 export type AuthRoleGetResponse = Value<typeof AuthRoleGetResponse>;
 export const AuthRoleListResponse = defineMessage("etcdserverpb.AuthRoleListResponse", {
   ...header,
-  roles: f.repeatedString(2),
+  roles: f.strings(2),
 });
 export type AuthRoleListResponse = Value<typeof AuthRoleListResponse>;

@@ -1,16 +1,15 @@
 /** Messages of `etcdserverpb.Cluster`, and `membershippb`. Source: etcd api/etcdserverpb/rpc.proto, api/membershippb/membership.proto. */
-import * as f from "./fields.ts";
+import { defineMessage, field as f, type Init, type Value } from "@triarch/protobuf";
 import { ResponseHeader } from "./kv.ts";
-import { defineMessage, type Init, type Value } from "./message.ts";
 
 export const Member = defineMessage(
   "etcdserverpb.Member",
   {
     id: f.id(1),
     name: f.string(2),
-    peerUrls: f.repeatedString(3),
-    clientUrls: f.repeatedString(4),
-    isLearner: f.bool(5),
+    peerUrls: f.strings(3),
+    clientUrls: f.strings(4),
+    isLearner: f.boolean(5),
   },
   { jsonNames: { id: "ID", peerUrls: "peerURLs", clientUrls: "clientURLs", isLearner: "isLearner" } },
 );
@@ -19,17 +18,17 @@ export type Member = Value<typeof Member>;
 export const MemberAddRequest = defineMessage(
   "etcdserverpb.MemberAddRequest",
   {
-    peerUrls: f.repeatedString(1),
-    isLearner: f.bool(2),
+    peerUrls: f.strings(1),
+    isLearner: f.boolean(2),
     /**
      * A triarch extension, numbered well above etcd's fields: the voter that this learner will replace, which may be
      * down. 0 for none.
      */
     replacedId: f.id(1000),
     /** A triarch extension: learners that have started, such as standbys, do not count against the limit of one. */
-    besideStandbys: f.bool(1001),
+    besideStandbys: f.boolean(1001),
     /** A triarch extension: the learner will not promote itself, so it may be added while voters are down. */
-    isStandby: f.bool(1002),
+    isStandby: f.boolean(1002),
   },
   { jsonNames: { peerUrls: "peerURLs", isLearner: "isLearner" } },
 );
@@ -37,9 +36,9 @@ export type MemberAddRequest = Value<typeof MemberAddRequest>;
 export type MemberAddRequestInit = Init<typeof MemberAddRequest>;
 
 export const MemberAddResponse = defineMessage("etcdserverpb.MemberAddResponse", {
-  header: f.message(1, () => ResponseHeader),
-  member: f.message(2, () => Member),
-  members: f.repeatedMessage(3, () => Member),
+  header: f.nested(1, () => ResponseHeader),
+  member: f.nested(2, () => Member),
+  members: f.list(3, () => Member),
 });
 export type MemberAddResponse = Value<typeof MemberAddResponse>;
 
@@ -54,13 +53,13 @@ export const MemberUpdateRequest = defineMessage(
   "etcdserverpb.MemberUpdateRequest",
   {
     id: f.id(1),
-    peerUrls: f.repeatedString(2),
+    peerUrls: f.strings(2),
   },
   { jsonNames: { id: "ID", peerUrls: "peerURLs" } },
 );
 export type MemberUpdateRequest = Value<typeof MemberUpdateRequest>;
 
-export const MemberListRequest = defineMessage("etcdserverpb.MemberListRequest", { linearizable: f.bool(1) });
+export const MemberListRequest = defineMessage("etcdserverpb.MemberListRequest", { linearizable: f.boolean(1) });
 export type MemberListRequest = Value<typeof MemberListRequest>;
 
 export const MemberPromoteRequest = defineMessage(
@@ -71,8 +70,8 @@ export const MemberPromoteRequest = defineMessage(
 export type MemberPromoteRequest = Value<typeof MemberPromoteRequest>;
 
 const headerAndMembers = {
-  header: f.message(1, () => ResponseHeader),
-  members: f.repeatedMessage(2, () => Member),
+  header: f.nested(1, () => ResponseHeader),
+  members: f.list(2, () => Member),
 };
 export const MemberRemoveResponse = defineMessage("etcdserverpb.MemberRemoveResponse", headerAndMembers);
 export type MemberRemoveResponse = Value<typeof MemberRemoveResponse>;
@@ -93,11 +92,11 @@ export const MemberReplaceResponse = defineMessage("triarch.MemberReplaceRespons
 export type MemberReplaceResponse = Value<typeof MemberReplaceResponse>;
 
 /** The attributes that a member publishes once it has started. */
-export const MemberAttributes = defineMessage("membershippb.Attributes", {
+const MemberAttributes = defineMessage("membershippb.Attributes", {
   name: f.string(1),
-  clientUrls: f.repeatedString(2),
+  clientUrls: f.strings(2),
 });
-export type MemberAttributes = Value<typeof MemberAttributes>;
+type MemberAttributes = Value<typeof MemberAttributes>;
 
 export const ClusterVersionSetRequest = defineMessage("membershippb.ClusterVersionSetRequest", {
   version: f.string(1),
@@ -106,12 +105,12 @@ export type ClusterVersionSetRequest = Value<typeof ClusterVersionSetRequest>;
 
 export const ClusterMemberAttrSetRequest = defineMessage("membershippb.ClusterMemberAttrSetRequest", {
   memberId: f.id(1),
-  memberAttributes: f.message(2, () => MemberAttributes),
+  memberAttributes: f.nested(2, () => MemberAttributes),
 });
 export type ClusterMemberAttrSetRequest = Value<typeof ClusterMemberAttrSetRequest>;
 
 export const DowngradeInfoSetRequest = defineMessage("membershippb.DowngradeInfoSetRequest", {
-  enabled: f.bool(1),
+  enabled: f.boolean(1),
   version: f.string(2),
 });
 export type DowngradeInfoSetRequest = Value<typeof DowngradeInfoSetRequest>;

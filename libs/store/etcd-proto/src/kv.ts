@@ -1,6 +1,5 @@
 /** Messages of `etcdserverpb.KV`. Source: etcd api/etcdserverpb/rpc.proto. */
-import * as f from "./fields.ts";
-import { defineMessage, type Init, type MessageType, type Value } from "./message.ts";
+import { defineMessage, field as f, type Init, type MessageType, type Value } from "@triarch/protobuf";
 import { KeyValue } from "./mvccpb.ts";
 
 export const ResponseHeader = defineMessage("etcdserverpb.ResponseHeader", {
@@ -23,9 +22,9 @@ export const RangeRequest = defineMessage("etcdserverpb.RangeRequest", {
   revision: f.int64(4),
   sortOrder: f.enumeration(5, ["NONE", "ASCEND", "DESCEND"]),
   sortTarget: f.enumeration(6, ["KEY", "VERSION", "CREATE", "MOD", "VALUE"]),
-  serializable: f.bool(7),
-  keysOnly: f.bool(8),
-  countOnly: f.bool(9),
+  serializable: f.boolean(7),
+  keysOnly: f.boolean(8),
+  countOnly: f.boolean(9),
   minModRevision: f.int64(10),
   maxModRevision: f.int64(11),
   minCreateRevision: f.int64(12),
@@ -35,15 +34,15 @@ export type RangeRequest = Value<typeof RangeRequest>;
 export type RangeRequestInit = Init<typeof RangeRequest>;
 
 export const RangeResponse = defineMessage("etcdserverpb.RangeResponse", {
-  header: f.message(1, () => ResponseHeader),
-  kvs: f.repeatedMessage(2, () => KeyValue),
-  more: f.bool(3),
+  header: f.nested(1, () => ResponseHeader),
+  kvs: f.list(2, () => KeyValue),
+  more: f.boolean(3),
   count: f.int64(4),
 });
 export type RangeResponse = Value<typeof RangeResponse>;
 
 export const RangeStreamResponse = defineMessage("etcdserverpb.RangeStreamResponse", {
-  rangeResponse: f.message(1, () => RangeResponse),
+  rangeResponse: f.nested(1, () => RangeResponse),
 });
 export type RangeStreamResponse = Value<typeof RangeStreamResponse>;
 
@@ -51,31 +50,31 @@ export const PutRequest = defineMessage("etcdserverpb.PutRequest", {
   key: f.bytes(1),
   value: f.bytes(2),
   lease: f.leaseId(3),
-  prevKv: f.bool(4),
-  ignoreValue: f.bool(5),
-  ignoreLease: f.bool(6),
+  prevKv: f.boolean(4),
+  ignoreValue: f.boolean(5),
+  ignoreLease: f.boolean(6),
 });
 export type PutRequest = Value<typeof PutRequest>;
 export type PutRequestInit = Init<typeof PutRequest>;
 
 export const PutResponse = defineMessage("etcdserverpb.PutResponse", {
-  header: f.message(1, () => ResponseHeader),
-  prevKv: f.message(2, () => KeyValue),
+  header: f.nested(1, () => ResponseHeader),
+  prevKv: f.nested(2, () => KeyValue),
 });
 export type PutResponse = Value<typeof PutResponse>;
 
 export const DeleteRangeRequest = defineMessage("etcdserverpb.DeleteRangeRequest", {
   key: f.bytes(1),
   rangeEnd: f.bytes(2),
-  prevKv: f.bool(3),
+  prevKv: f.boolean(3),
 });
 export type DeleteRangeRequest = Value<typeof DeleteRangeRequest>;
 export type DeleteRangeRequestInit = Init<typeof DeleteRangeRequest>;
 
 export const DeleteRangeResponse = defineMessage("etcdserverpb.DeleteRangeResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
   deleted: f.int64(2),
-  prevKvs: f.repeatedMessage(3, () => KeyValue),
+  prevKvs: f.list(3, () => KeyValue),
 });
 export type DeleteRangeResponse = Value<typeof DeleteRangeResponse>;
 
@@ -124,15 +123,15 @@ export interface TxnRequestInit {
 }
 
 export const RequestOp: MessageType<RequestOp, RequestOpInit> = defineMessage("etcdserverpb.RequestOp", {
-  requestRange: f.message(1, () => RangeRequest),
-  requestPut: f.message(2, () => PutRequest),
-  requestDeleteRange: f.message(3, () => DeleteRangeRequest),
-  requestTxn: f.message(4, (): MessageType<TxnRequest, TxnRequestInit> => TxnRequest),
+  requestRange: f.nested(1, () => RangeRequest),
+  requestPut: f.nested(2, () => PutRequest),
+  requestDeleteRange: f.nested(3, () => DeleteRangeRequest),
+  requestTxn: f.nested(4, (): MessageType<TxnRequest, TxnRequestInit> => TxnRequest),
 });
 export const TxnRequest: MessageType<TxnRequest, TxnRequestInit> = defineMessage("etcdserverpb.TxnRequest", {
-  compare: f.repeatedMessage(1, () => Compare),
-  success: f.repeatedMessage(2, (): MessageType<RequestOp, RequestOpInit> => RequestOp),
-  failure: f.repeatedMessage(3, (): MessageType<RequestOp, RequestOpInit> => RequestOp),
+  compare: f.list(1, () => Compare),
+  success: f.list(2, (): MessageType<RequestOp, RequestOpInit> => RequestOp),
+  failure: f.list(3, (): MessageType<RequestOp, RequestOpInit> => RequestOp),
 });
 
 /** A oneof: exactly one is set. */
@@ -160,25 +159,25 @@ export interface TxnResponseInit {
 }
 
 export const ResponseOp: MessageType<ResponseOp, ResponseOpInit> = defineMessage("etcdserverpb.ResponseOp", {
-  responseRange: f.message(1, () => RangeResponse),
-  responsePut: f.message(2, () => PutResponse),
-  responseDeleteRange: f.message(3, () => DeleteRangeResponse),
-  responseTxn: f.message(4, (): MessageType<TxnResponse, TxnResponseInit> => TxnResponse),
+  responseRange: f.nested(1, () => RangeResponse),
+  responsePut: f.nested(2, () => PutResponse),
+  responseDeleteRange: f.nested(3, () => DeleteRangeResponse),
+  responseTxn: f.nested(4, (): MessageType<TxnResponse, TxnResponseInit> => TxnResponse),
 });
 export const TxnResponse: MessageType<TxnResponse, TxnResponseInit> = defineMessage("etcdserverpb.TxnResponse", {
-  header: f.message(1, () => ResponseHeader),
-  succeeded: f.bool(2),
-  responses: f.repeatedMessage(3, (): MessageType<ResponseOp, ResponseOpInit> => ResponseOp),
+  header: f.nested(1, () => ResponseHeader),
+  succeeded: f.boolean(2),
+  responses: f.list(3, (): MessageType<ResponseOp, ResponseOpInit> => ResponseOp),
 });
 
 export const CompactionRequest = defineMessage("etcdserverpb.CompactionRequest", {
   revision: f.int64(1),
   /** Respond only after the rows have been deleted from disk. */
-  physical: f.bool(2),
+  physical: f.boolean(2),
 });
 export type CompactionRequest = Value<typeof CompactionRequest>;
 
 export const CompactionResponse = defineMessage("etcdserverpb.CompactionResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
 });
 export type CompactionResponse = Value<typeof CompactionResponse>;

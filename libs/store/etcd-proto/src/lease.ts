@@ -1,7 +1,6 @@
 /** Messages of `etcdserverpb.Lease`. TTLs are seconds. Source: etcd api/etcdserverpb/rpc.proto. */
-import * as f from "./fields.ts";
+import { defineMessage, field as f, type Value } from "@triarch/protobuf";
 import { ResponseHeader } from "./kv.ts";
-import { defineMessage, type Value } from "./message.ts";
 
 export const LeaseGrantRequest = defineMessage(
   "etcdserverpb.LeaseGrantRequest",
@@ -13,7 +12,7 @@ export type LeaseGrantRequest = Value<typeof LeaseGrantRequest>;
 export const LeaseGrantResponse = defineMessage(
   "etcdserverpb.LeaseGrantResponse",
   {
-    header: f.message(1, () => ResponseHeader),
+    header: f.nested(1, () => ResponseHeader),
     id: f.leaseId(2),
     ttl: f.int64(3),
     error: f.string(4),
@@ -30,7 +29,7 @@ export const LeaseRevokeRequest = defineMessage(
 export type LeaseRevokeRequest = Value<typeof LeaseRevokeRequest>;
 
 export const LeaseRevokeResponse = defineMessage("etcdserverpb.LeaseRevokeResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
 });
 export type LeaseRevokeResponse = Value<typeof LeaseRevokeResponse>;
 
@@ -45,14 +44,9 @@ export const LeaseCheckpoint = defineMessage(
 export type LeaseCheckpoint = Value<typeof LeaseCheckpoint>;
 
 export const LeaseCheckpointRequest = defineMessage("etcdserverpb.LeaseCheckpointRequest", {
-  checkpoints: f.repeatedMessage(1, () => LeaseCheckpoint),
+  checkpoints: f.list(1, () => LeaseCheckpoint),
 });
 export type LeaseCheckpointRequest = Value<typeof LeaseCheckpointRequest>;
-
-export const LeaseCheckpointResponse = defineMessage("etcdserverpb.LeaseCheckpointResponse", {
-  header: f.message(1, () => ResponseHeader),
-});
-export type LeaseCheckpointResponse = Value<typeof LeaseCheckpointResponse>;
 
 export const LeaseKeepAliveRequest = defineMessage(
   "etcdserverpb.LeaseKeepAliveRequest",
@@ -64,7 +58,7 @@ export type LeaseKeepAliveRequest = Value<typeof LeaseKeepAliveRequest>;
 export const LeaseKeepAliveResponse = defineMessage(
   "etcdserverpb.LeaseKeepAliveResponse",
   {
-    header: f.message(1, () => ResponseHeader),
+    header: f.nested(1, () => ResponseHeader),
     id: f.leaseId(2),
     ttl: f.int64(3),
   },
@@ -76,7 +70,7 @@ export const LeaseTimeToLiveRequest = defineMessage(
   "etcdserverpb.LeaseTimeToLiveRequest",
   {
     id: f.leaseId(1),
-    keys: f.bool(2),
+    keys: f.boolean(2),
   },
   { jsonNames: { id: "ID" } },
 );
@@ -85,11 +79,11 @@ export type LeaseTimeToLiveRequest = Value<typeof LeaseTimeToLiveRequest>;
 export const LeaseTimeToLiveResponse = defineMessage(
   "etcdserverpb.LeaseTimeToLiveResponse",
   {
-    header: f.message(1, () => ResponseHeader),
+    header: f.nested(1, () => ResponseHeader),
     id: f.leaseId(2),
     ttl: f.int64(3),
     grantedTtl: f.int64(4),
-    keys: f.repeatedBytes(5),
+    keys: f.bytesList(5),
   },
   { jsonNames: { id: "ID", ttl: "TTL", grantedTtl: "grantedTTL" } },
 );
@@ -98,11 +92,11 @@ export type LeaseTimeToLiveResponse = Value<typeof LeaseTimeToLiveResponse>;
 export const LeaseLeasesRequest = defineMessage("etcdserverpb.LeaseLeasesRequest", {});
 export type LeaseLeasesRequest = Value<typeof LeaseLeasesRequest>;
 
-export const LeaseStatus = defineMessage("etcdserverpb.LeaseStatus", { id: f.leaseId(1) }, { jsonNames: { id: "ID" } });
-export type LeaseStatus = Value<typeof LeaseStatus>;
+const LeaseStatus = defineMessage("etcdserverpb.LeaseStatus", { id: f.leaseId(1) }, { jsonNames: { id: "ID" } });
+type LeaseStatus = Value<typeof LeaseStatus>;
 
 export const LeaseLeasesResponse = defineMessage("etcdserverpb.LeaseLeasesResponse", {
-  header: f.message(1, () => ResponseHeader),
-  leases: f.repeatedMessage(2, () => LeaseStatus),
+  header: f.nested(1, () => ResponseHeader),
+  leases: f.list(2, () => LeaseStatus),
 });
 export type LeaseLeasesResponse = Value<typeof LeaseLeasesResponse>;

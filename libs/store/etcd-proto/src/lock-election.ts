@@ -1,10 +1,9 @@
 /** Messages of `v3lockpb` and `v3electionpb`. Source: etcd server/etcdserver/api/v3lock, v3election. */
-import * as f from "./fields.ts";
+import { defineMessage, field as f, type Value } from "@triarch/protobuf";
 import { ResponseHeader } from "./kv.ts";
-import { defineMessage, type Value } from "./message.ts";
 import { KeyValue } from "./mvccpb.ts";
 
-const headerOnly = { header: f.message(1, () => ResponseHeader) };
+const headerOnly = { header: f.nested(1, () => ResponseHeader) };
 
 export const LockRequest = defineMessage("v3lockpb.LockRequest", { name: f.bytes(1), lease: f.leaseId(2) });
 export type LockRequest = Value<typeof LockRequest>;
@@ -37,12 +36,12 @@ export const CampaignRequest = defineMessage("v3electionpb.CampaignRequest", {
 export type CampaignRequest = Value<typeof CampaignRequest>;
 export const CampaignResponse = defineMessage("v3electionpb.CampaignResponse", {
   ...headerOnly,
-  leader: f.message(2, () => LeaderKey),
+  leader: f.nested(2, () => LeaderKey),
 });
 export type CampaignResponse = Value<typeof CampaignResponse>;
 
 export const ProclaimRequest = defineMessage("v3electionpb.ProclaimRequest", {
-  leader: f.message(1, () => LeaderKey),
+  leader: f.nested(1, () => LeaderKey),
   value: f.bytes(2),
 });
 export type ProclaimRequest = Value<typeof ProclaimRequest>;
@@ -54,11 +53,11 @@ export const LeaderRequest = defineMessage("v3electionpb.LeaderRequest", { name:
 export type LeaderRequest = Value<typeof LeaderRequest>;
 export const LeaderResponse = defineMessage("v3electionpb.LeaderResponse", {
   ...headerOnly,
-  kv: f.message(2, () => KeyValue),
+  kv: f.nested(2, () => KeyValue),
 });
 export type LeaderResponse = Value<typeof LeaderResponse>;
 
-export const ResignRequest = defineMessage("v3electionpb.ResignRequest", { leader: f.message(1, () => LeaderKey) });
+export const ResignRequest = defineMessage("v3electionpb.ResignRequest", { leader: f.nested(1, () => LeaderKey) });
 export type ResignRequest = Value<typeof ResignRequest>;
 export const ResignResponse = defineMessage("v3electionpb.ResignResponse", headerOnly);
 export type ResignResponse = Value<typeof ResignResponse>;

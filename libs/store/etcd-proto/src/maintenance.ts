@@ -1,7 +1,6 @@
 /** Messages of `etcdserverpb.Maintenance` and `grpc.health.v1`. Source: etcd api/etcdserverpb/rpc.proto, gRPC health checking protocol. */
-import * as f from "./fields.ts";
+import { defineMessage, field as f, type Value } from "@triarch/protobuf";
 import { ResponseHeader } from "./kv.ts";
-import { defineMessage, type Value } from "./message.ts";
 
 export const AlarmType = { none: 0, noSpace: 1, corrupt: 2 } as const;
 const alarmNames = ["NONE", "NOSPACE", "CORRUPT"];
@@ -27,40 +26,40 @@ export const AlarmMember = defineMessage(
 export type AlarmMember = Value<typeof AlarmMember>;
 
 export const AlarmResponse = defineMessage("etcdserverpb.AlarmResponse", {
-  header: f.message(1, () => ResponseHeader),
-  alarms: f.repeatedMessage(2, () => AlarmMember),
+  header: f.nested(1, () => ResponseHeader),
+  alarms: f.list(2, () => AlarmMember),
 });
 export type AlarmResponse = Value<typeof AlarmResponse>;
 
 export const StatusRequest = defineMessage("etcdserverpb.StatusRequest", {});
 export type StatusRequest = Value<typeof StatusRequest>;
 
-export const DowngradeInfo = defineMessage(
+const DowngradeInfo = defineMessage(
   "etcdserverpb.DowngradeInfo",
   {
-    enabled: f.bool(1),
+    enabled: f.boolean(1),
     targetVersion: f.string(2),
   },
   { jsonNames: { targetVersion: "targetVersion" } },
 );
-export type DowngradeInfo = Value<typeof DowngradeInfo>;
+type DowngradeInfo = Value<typeof DowngradeInfo>;
 
 export const StatusResponse = defineMessage(
   "etcdserverpb.StatusResponse",
   {
-    header: f.message(1, () => ResponseHeader),
+    header: f.nested(1, () => ResponseHeader),
     version: f.string(2),
     dbSize: f.int64(3),
     leader: f.id(4),
     raftIndex: f.uint64(5),
     raftTerm: f.uint64(6),
     raftAppliedIndex: f.uint64(7),
-    errors: f.repeatedString(8),
+    errors: f.strings(8),
     dbSizeInUse: f.int64(9),
-    isLearner: f.bool(10),
+    isLearner: f.boolean(10),
     storageVersion: f.string(11),
     dbSizeQuota: f.int64(12),
-    downgradeInfo: f.message(13, () => DowngradeInfo),
+    downgradeInfo: f.nested(13, () => DowngradeInfo),
   },
   {
     jsonNames: {
@@ -81,14 +80,14 @@ export type StatusResponse = Value<typeof StatusResponse>;
 export const DefragmentRequest = defineMessage("etcdserverpb.DefragmentRequest", {});
 export type DefragmentRequest = Value<typeof DefragmentRequest>;
 export const DefragmentResponse = defineMessage("etcdserverpb.DefragmentResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
 });
 export type DefragmentResponse = Value<typeof DefragmentResponse>;
 
 export const HashRequest = defineMessage("etcdserverpb.HashRequest", {});
 export type HashRequest = Value<typeof HashRequest>;
 export const HashResponse = defineMessage("etcdserverpb.HashResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
   hash: f.uint32(2),
 });
 export type HashResponse = Value<typeof HashResponse>;
@@ -96,7 +95,7 @@ export type HashResponse = Value<typeof HashResponse>;
 export const HashKvRequest = defineMessage("etcdserverpb.HashKVRequest", { revision: f.int64(1) });
 export type HashKvRequest = Value<typeof HashKvRequest>;
 export const HashKvResponse = defineMessage("etcdserverpb.HashKVResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
   hash: f.uint32(2),
   compactRevision: f.int64(3),
   hashRevision: f.int64(4),
@@ -106,7 +105,7 @@ export type HashKvResponse = Value<typeof HashKvResponse>;
 export const SnapshotRequest = defineMessage("etcdserverpb.SnapshotRequest", {});
 export type SnapshotRequest = Value<typeof SnapshotRequest>;
 export const SnapshotResponse = defineMessage("etcdserverpb.SnapshotResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
   remainingBytes: f.uint64(2),
   blob: f.bytes(3),
   version: f.string(4),
@@ -120,7 +119,7 @@ export const MoveLeaderRequest = defineMessage(
 );
 export type MoveLeaderRequest = Value<typeof MoveLeaderRequest>;
 export const MoveLeaderResponse = defineMessage("etcdserverpb.MoveLeaderResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
 });
 export type MoveLeaderResponse = Value<typeof MoveLeaderResponse>;
 
@@ -139,16 +138,16 @@ export type HistoryMark = Value<typeof HistoryMark>;
 export const ExchangeMarkRequest = defineMessage("triarch.ExchangeMarkRequest", { mark: f.bytes(1) });
 export const ExchangeMarkResponse = defineMessage("triarch.ExchangeMarkResponse", {
   mark: f.bytes(1),
-  hasSkipped: f.bool(2),
+  hasSkipped: f.boolean(2),
   /** The store cannot skip yet. There is no new mark, and the caller presents its own again. */
-  isDeferred: f.bool(3),
+  isDeferred: f.boolean(3),
 });
 export type ExchangeMarkResponse = Value<typeof ExchangeMarkResponse>;
 
 export const RoundTripsRequest = defineMessage("triarch.RoundTripsRequest", {});
 const PeerRoundTrip = defineMessage("triarch.PeerRoundTrip", { memberId: f.id(1), microseconds: f.int64(2) });
 export const RoundTripsResponse = defineMessage("triarch.RoundTripsResponse", {
-  peers: f.repeatedMessage(1, () => PeerRoundTrip),
+  peers: f.list(1, () => PeerRoundTrip),
 });
 export type RoundTripsResponse = Value<typeof RoundTripsResponse>;
 
@@ -159,7 +158,7 @@ export const DowngradeRequest = defineMessage("etcdserverpb.DowngradeRequest", {
 });
 export type DowngradeRequest = Value<typeof DowngradeRequest>;
 export const DowngradeResponse = defineMessage("etcdserverpb.DowngradeResponse", {
-  header: f.message(1, () => ResponseHeader),
+  header: f.nested(1, () => ResponseHeader),
   version: f.string(2),
 });
 export type DowngradeResponse = Value<typeof DowngradeResponse>;

@@ -1,6 +1,5 @@
 /** What the store keeps (`mvccpb`) and what lease rows hold (`leasepb`). Source: etcd api/mvccpb/kv.proto, server/lease/leasepb/lease.proto. */
-import * as f from "./fields.ts";
-import { defineMessage, type Init, type Value } from "./message.ts";
+import { defineMessage, field as f, type Value } from "@triarch/protobuf";
 
 /** A row's value. Its encoding is what HashKV and snapshots compare, byte for byte. */
 export const KeyValue = defineMessage("mvccpb.KeyValue", {
@@ -12,7 +11,6 @@ export const KeyValue = defineMessage("mvccpb.KeyValue", {
   lease: f.leaseId(6),
 });
 export type KeyValue = Value<typeof KeyValue>;
-export type KeyValueInit = Init<typeof KeyValue>;
 
 export const EventType = { put: 0, delete: 1 } as const;
 
@@ -20,8 +18,8 @@ export const EventType = { put: 0, delete: 1 } as const;
 export const Event = defineMessage("mvccpb.Event", {
   /** `EventType` */
   type: f.enumeration(1, ["PUT", "DELETE"]),
-  kv: f.message(2, () => KeyValue),
-  prevKv: f.message(3, () => KeyValue),
+  kv: f.nested(2, () => KeyValue),
+  prevKv: f.nested(3, () => KeyValue),
 });
 export type Event = Value<typeof Event>;
 

@@ -1,5 +1,6 @@
 import t from "tap";
-import { hex, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
+import type { Init } from "@triarch/protobuf";
 import * as proto from "../src/index.ts";
 
 const { KeyValue, InternalRaftRequest, WatchResponse, WatchCreateRequest, TxnRequest, Compare } = proto;
@@ -13,8 +14,8 @@ t.test("KeyValue has Go's bytes: ascending fields, zeros left out", async (t) =>
     version: 1,
     lease: 0n,
   });
-  t.equal(hex(encoded), "0a03666f6f" + "1002" + "18ac02" + "2001" + "2a03626172");
-  t.equal(hex(KeyValue.encode({ key: utf8("foo") })), "0a03666f6f", "a tombstone's value holds the key alone");
+  t.equal(encoded.toHex(), "0a03666f6f" + "1002" + "18ac02" + "2001" + "2a03626172");
+  t.equal(KeyValue.encode({ key: utf8("foo") }).toHex(), "0a03666f6f", "a tombstone's value holds the key alone");
   t.same(KeyValue.decode(encoded), {
     key: utf8("foo"),
     createRevision: 2,
@@ -35,13 +36,13 @@ t.test("integers keep every bit", async (t) => {
   for (const revision of [1, 127, 128, 2 ** 31, 2 ** 32, 2 ** 32 + 1, Number.MAX_SAFE_INTEGER, -1, -(2 ** 40)]) {
     t.equal(KeyValue.decode(KeyValue.encode({ modRevision: revision })).modRevision, revision, String(revision));
   }
-  t.equal(hex(WatchResponse.encode({ watchId: -1 })), "10ffffffffffffffffff01", "negative int64 takes ten bytes");
+  t.equal(WatchResponse.encode({ watchId: -1 }).toHex(), "10ffffffffffffffffff01", "negative int64 takes ten bytes");
   t.throws(() => KeyValue.encode({ modRevision: 2 ** 53 }), /2\^53-1/);
   t.throws(() => KeyValue.decode(Uint8Array.of(0x18, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)), /2\^53-1/);
 });
 
 t.test("oneof members are written even when zero; absent ones stay undefined", async (t) => {
-  t.equal(hex(Compare.encode({ key: utf8("k"), target: 2, modRevision: 0 })), "1002" + "1a016b" + "3000");
+  t.equal(Compare.encode({ key: utf8("k"), target: 2, modRevision: 0 }).toHex(), "1002" + "1a016b" + "3000");
   const decoded = Compare.decode(Compare.encode({ key: utf8("k"), modRevision: 0 }));
   t.equal(decoded.modRevision, 0);
   t.equal(decoded.version, undefined);
@@ -49,7 +50,7 @@ t.test("oneof members are written even when zero; absent ones stay undefined", a
 });
 
 t.test("packed and unpacked enumerations are both read", async (t) => {
-  t.equal(hex(WatchCreateRequest.encode({ filters: [0, 1] })), "2a020001");
+  t.equal(WatchCreateRequest.encode({ filters: [0, 1] }).toHex(), "2a020001");
   t.same(WatchCreateRequest.decode(Uint8Array.of(0x2a, 2, 0, 1)).filters, [0, 1]);
   t.same(WatchCreateRequest.decode(Uint8Array.of(0x28, 1, 0x28, 0)).filters, [1, 0]);
   t.same(WatchCreateRequest.decode(new Uint8Array(0)).filters, [], "an earlier list is not shared");
@@ -68,9 +69,9 @@ t.test("log entries: etcd's field numbers, nested transactions", async (t) => {
   });
   const encoded = InternalRaftRequest.encode(request);
   t.same(InternalRaftRequest.decode(encoded), request);
-  t.match(hex(encoded), /^32/, "txn is field 6");
-  t.match(hex(encoded), /a206080807|a2060808/, "header is field 100");
-  t.equal(hex(InternalRaftRequest.encode({ leaseRevoke: { id: 1n } })), "4a020801");
+  t.match(encoded.toHex(), /^32/, "txn is field 6");
+  t.match(encoded.toHex(), /a206080807|a2060808/, "header is field 100");
+  t.equal(InternalRaftRequest.encode({ leaseRevoke: { id: 1n } }).toHex(), "4a020801");
 });
 
 t.test("unknown fields are skipped, and malformed input is rejected with the message's name", async (t) => {
@@ -83,7 +84,7 @@ t.test("unknown fields are skipped, and malformed input is rejected with the mes
     /runs past/,
     "an inner field overruns",
   );
-  let nested: proto.Init<typeof TxnRequest> = {};
+  let nested: Init<typeof TxnRequest> = {};
   for (let depth = 0; depth < 60; depth++) nested = { success: [{ requestTxn: nested }] };
   t.throws(() => TxnRequest.decode(TxnRequest.encode(nested)), /nested deeper than 100/);
 });
@@ -94,11 +95,11 @@ t.test("byte fields of a Buffer come back as plain arrays", async (t) => {
 });
 
 t.test("a message that fails to encode leaves nothing in the next", async (t) => {
-  const good = hex(KeyValue.encode({ key: utf8("k") }));
+  const good = KeyValue.encode({ key: utf8("k") }).toHex();
   t.throws(() => InternalRaftRequest.encode({ put: { key: utf8("k"), lease: 1n << 64n } }), /64 bits/);
-  t.equal(hex(KeyValue.encode({ key: utf8("k") })), good);
+  t.equal(KeyValue.encode({ key: utf8("k") }).toHex(), good);
   const large = KeyValue.encode({ key: utf8("k"), value: new Uint8Array(3_000_000) });
   t.equal(KeyValue.decode(large).value.length, 3_000_000);
-  t.equal(hex(KeyValue.encode({ key: utf8("k") })), good);
+  t.equal(KeyValue.encode({ key: utf8("k") }).toHex(), good);
   t.equal(large.byteLength, large.buffer.byteLength, "no shared buffer behind a message");
 });

@@ -1,5 +1,5 @@
 import type { Platform } from "@triarch/platform";
-import type { RaftNode, RaftTiming } from "@triarch/raft-node/internal";
+import type { RaftNode, RaftTiming } from "@triarch/raft-node";
 import { memberAccessOf } from "./extension/member-access.ts";
 import type { Identity } from "./members/identity.ts";
 import { memberIdText } from "./members/member-ids.ts";

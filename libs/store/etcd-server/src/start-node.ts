@@ -1,6 +1,6 @@
 import { seededRng } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { AbandonedLogError, startRaftNode, type RaftNode } from "@triarch/raft-node/internal";
+import { AbandonedLogError, startRaftNode, type RaftNode } from "@triarch/raft-node";
 import { abandonedError, unknownWitness, writeAbandonedMark } from "./members/abandoned-mark.ts";
 import type { Identity } from "./members/identity.ts";
 import type { Local } from "./open-local.ts";

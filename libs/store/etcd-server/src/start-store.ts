@@ -1,7 +1,7 @@
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node/internal";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { PeerTls, RaftNode, RaftTiming, startRaftNode } from "@triarch/raft-node";
+import type { Logger, Registry } from "@triarch/telemetry";
 import type { TokenOptions } from "./auth/tokens.ts";
 import type { StartExtension } from "./extension/extension.ts";
 import { abandonedError, readAbandonedMark } from "./members/abandoned-mark.ts";

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { parseAuthToken } from "../src/internal.ts";
+import { parseAuthToken } from "../src/index.ts";
 
 // Parsing of etcd's `--auth-token` flag.
 

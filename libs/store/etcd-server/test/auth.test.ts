@@ -1,7 +1,7 @@
 import { generateKeyPairSync, createHmac } from "node:crypto";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { Jwt } from "../src/auth/jwt.ts";
 import { Passwords, passwordsPendingMax } from "../src/auth/passwords.ts";
 import { indexOfToken, SimpleTokens, simpleTokensMax, simpleTokenTtlMs } from "../src/auth/simple-tokens.ts";

@@ -1,5 +1,5 @@
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { BackgroundWork } from "../src/server/background-work.ts";
 
 t.test("a slice is followed by a rest as long, and the rests of several pieces of work add up", async (t) => {

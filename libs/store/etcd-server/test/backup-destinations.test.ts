@@ -7,17 +7,18 @@ import {
   ArchiveReader,
   backupKeyPrefix,
   backupKeys,
+  type BackupLimits,
+  type BackupPolicy,
   backupRecordsOf,
   Catalog,
   directoryArchive,
   encodeRecord,
+  generateAgeKey,
   listDirectory,
-  type BackupPolicy,
 } from "@triarch/backups";
-import { generateAgeKey } from "@triarch/backup-io";
 import { prefixEnd, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock, waitFor } from "@triarch/time";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { inlineTransfers } from "./inline-transfers.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
@@ -28,7 +29,7 @@ t.setTimeout(timeout);
 t.jobs = 6;
 
 /** One member with the files of a supervisor. */
-async function startServer(t: Test) {
+async function startServer(t: Test, limits: Partial<BackupLimits> = {}) {
   const root = t.testdirName;
   const [pki, keyFile, directory] = [join(root, "pki"), join(root, "key"), join(root, "disk/backups")];
   const installation = {
@@ -43,6 +44,7 @@ async function startServer(t: Test) {
     directoryAuditMs: 0,
     bucketAuditMs: 300,
     extraSnapshotPauseMs: 0,
+    ...limits,
   };
   const clock = new FakeClock(Date.UTC(2026, 10, 21));
   const cluster = await LocalCluster.start(t, 1, {
@@ -220,6 +222,17 @@ t.test("what the bucket loses is uploaded again, or else a new chain starts", { 
   await waitFor(async () => (await server.destination("s3://vault"))?.restorableFromMs === server.clock.nowMs());
   t.ok((await server.records()).gap);
   t.equal(bucket.catalog().windows().length, 2);
+});
+
+t.test("a cluster at work finds a loss in the bucket without the periodic listing", { timeout }, async (t) => {
+  await using server = await startServer(t, { bucketAuditMs: 3_600_000, listingAgeMsMax: 0 });
+  const { bucket } = server;
+  await server.propose({ s3: bucket.location });
+  await server.restorable("s3://vault");
+  const base = bucket.catalog().snapshots()[0]!.name;
+  bucket.sizes.delete(base);
+  await waitFor(async () => (await server.archived()) > 0 && bucket.sizes.has(base));
+  t.same([...new Set(bucket.listedPrefixes.filter((prefix) => !prefix.includes("triarch")))], [""]);
 });
 
 t.test(

@@ -20,10 +20,10 @@ import {
   type BackupPolicy,
 } from "@triarch/backups";
 import { prefixEnd, utf8 } from "@triarch/base";
-import { liveRows, openSnapshotSource, type EtcdServer } from "../src/internal.ts";
+import { liveRows, openSnapshotSource, type EtcdServer } from "../src/index.ts";
 import { openBbolt } from "@triarch/bbolt";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { LocalCluster } from "./local-cluster.ts";
 import { startBucket } from "./memory-bucket.ts";
 import { setSchedule } from "./scheduled-snapshots.ts";
@@ -144,7 +144,7 @@ async function setUp(t: Test, policy: Partial<BackupPolicy> = {}, limits: Partia
         { kind: "latest" } as const,
       ];
       const [base] = basesFor(files, target, history);
-      const source = await openSnapshotSource(folder.locationOf(base.name), { platform });
+      const source = await openSnapshotSource(platform, folder.locationOf(base.name));
       const keys = new Set<string>();
       for await (const { key } of liveRows(await openBbolt(source), () => true)) keys.add(key);
       await source.close();

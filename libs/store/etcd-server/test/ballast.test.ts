@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { LocalCluster } from "./local-cluster.ts";
 
 const canMount =

@@ -1,8 +1,8 @@
 import { MessageChannel } from "node:worker_threads";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
-import { connectStore, serveStore, untakenBytesMax } from "../src/internal.ts";
+import { FakeClock } from "@triarch/test-support";
+import { connectStore, serveStore, untakenBytesMax } from "../src/index.ts";
 import { memoryEtcdServer } from "./memory-etcd-server.ts";
 import { failsWith, storeClientContract } from "./store-client-contract.ts";
 import { WatchRecorder } from "./watch-recorder.ts";

@@ -1,5 +1,5 @@
 import { utf8, utf8Text } from "@triarch/base";
-import { StoreError, type StoreClient, type StoreRange } from "../src/internal.ts";
+import { StoreError, type StoreClient, type StoreRange } from "../src/index.ts";
 
 /** Creates the key, even across an election. After an unknown outcome, it reads the key to find out. */
 export async function create(store: StoreClient, key: string, value: string): Promise<number> {

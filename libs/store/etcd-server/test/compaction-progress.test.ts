@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { CompactionProgressFile } from "../src/server/compaction-progress.ts";
 import { startStore } from "./start-store.ts";
 

@@ -14,8 +14,8 @@ import {
 import { openBbolt } from "@triarch/bbolt";
 import { seededRng, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
-import { checkRestorable, liveRows, openSnapshotSource } from "../src/internal.ts";
+import { waitFor } from "@triarch/test-support";
+import { checkRestorable, liveRows, openSnapshotSource } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { resultFrom, setSchedule } from "./scheduled-snapshots.ts";
 
@@ -41,7 +41,7 @@ t.test("every acknowledged revision can be restored", async (t) => {
     const base = basesFor(catalog, target)[0];
     const [file, source] = [
       join(t.testdirName, "point.db"),
-      await openSnapshotSource(folder.locationOf(base.name), { platform }),
+      await openSnapshotSource(platform, folder.locationOf(base.name)),
     ];
     await using cleanup = new AsyncDisposableStack();
     cleanup.defer(() => source.close());
@@ -53,9 +53,7 @@ t.test("every acknowledged revision can be restored", async (t) => {
       { platform },
     );
     await writer.write(await openBbolt(source), point.revision, file);
-    const reader = await openBbolt(
-      cleanup.adopt(await openSnapshotSource(file, { platform }), (opened) => opened.close()),
-    );
+    const reader = await openBbolt(cleanup.adopt(await openSnapshotSource(platform, file), (opened) => opened.close()));
     t.equal((await checkRestorable(reader)).revision, point.revision);
     const state: Record<string, string> = {};
     for await (const { key, value } of liveRows(reader, (key) => !key.startsWith("/triarch/")))

@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { openLevelStore } from "@triarch/store-level/internal";
-import { waitFor } from "@triarch/time";
+import { openLevelStore } from "@triarch/store-level";
+import { waitFor } from "@triarch/test-support";
 import { LocalCluster } from "./local-cluster.ts";
 
 t.setTimeout(60_000);

@@ -1,5 +1,5 @@
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { DiskHealth } from "../src/server/disk-health.ts";
 
 t.test("a sync that waits for a busy thread does not make the disk slow", async (t) => {

@@ -5,9 +5,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { seededRng, utf8 } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePorts } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
+import { silentLogger } from "@triarch/telemetry";
+import { freePorts, waitFor } from "@triarch/test-support";
 import { startStore } from "./start-store.ts";
 
 const durationMs = 60_000 * Number(process.env["MINUTES"] ?? 2);

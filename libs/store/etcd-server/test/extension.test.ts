@@ -2,10 +2,9 @@ import { join } from "node:path";
 import t from "tap";
 import { assertDefined, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePorts } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
-import { startStoreMember, type MemberAccess } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { freePorts, waitFor } from "@triarch/test-support";
+import { startStoreMember, type MemberAccess } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
 t.test("an extension writes through its member, and can still read while it closes", async (t) => {

@@ -1,11 +1,11 @@
-import { startRaftNode } from "@triarch/raft-node/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { nodeWalDisk, type WalDisk, type WalFile } from "@triarch/wal/internal";
+import { startRaftNode } from "@triarch/raft-node";
+import { silentLogger } from "@triarch/telemetry";
+import { nodeWalDisk, type WalDisk, type WalFile } from "@triarch/wal";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { startStore } from "./start-store.ts";
 
-// One member whose WAL sync fails after `failAfter` acknowledged writes. Like a master, it then exits with the reason
+// One member whose WAL sync fails after `failAfter` acknowledged writes. Like a server, it then exits with the reason
 // on stderr and code 1. It prints each acknowledged key, and "failing" when the disk starts to fail.
 
 const [dataDir = "", failAfterText = "0"] = process.argv.slice(2);

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { startStore } from "./start-store.ts";
 
 const program = join(import.meta.dirname, "failing-disk-process.ts");

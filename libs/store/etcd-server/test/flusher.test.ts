@@ -1,8 +1,8 @@
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import type { BucketRow } from "@triarch/store-level/internal";
-import { FakeClock } from "@triarch/time";
+import type { BucketRow } from "@triarch/store-level";
+import { FakeClock } from "@triarch/test-support";
 import { Flusher, flushPauseMs, type AppliedPosition } from "../src/server/flusher.ts";
 
 /** A disk whose writes complete only when the test releases them. */

@@ -6,8 +6,8 @@ import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { snapshotStatus } from "@triarch/bbolt";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { openSnapshotSource, restoreIntoDataDir, type EtcdServer, type RunningStore } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { openSnapshotSource, restoreMember, type EtcdServer, type RunningStore } from "../src/index.ts";
 import { LoneRaft } from "./lone-raft.ts";
 import { etcdctl, needsEtcd, startRealEtcd } from "./real-etcd.ts";
 import { startStore } from "./start-store.ts";
@@ -36,7 +36,7 @@ async function save(server: EtcdServer, file: string): Promise<void> {
 }
 
 async function statusHash(file: string): Promise<{ readonly hash: number; readonly revision: number }> {
-  const source = await openSnapshotSource(file, { platform });
+  const source = await openSnapshotSource(platform, file);
   try {
     return await snapshotStatus(source, createHash("sha256"));
   } finally {
@@ -98,16 +98,13 @@ t.test(
     const theirs = etcd.hashKv();
     await etcd.stop();
 
-    const restored = await restoreIntoDataDir(
-      {
+    const restored = await restoreMember(platform, {
         file,
         dataDir: join(root, "ours"),
         members,
         clusterToken: "one",
         bumpRevision: 0,
-      },
-      { platform },
-    );
+      });
     const store = await open(join(root, "ours"));
     t.match(await store.server.hashKv({ revision: restored.revision }), theirs);
     t.equal(utf8Text((await store.server.range({ key: utf8("/again") })).kvs[0]?.value ?? utf8("")), "4");

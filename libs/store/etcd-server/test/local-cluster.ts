@@ -1,15 +1,15 @@
 import { join } from "node:path";
 import { backupExtension } from "@triarch/backups";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { freePorts } from "@triarch/test-ports";
+import { silentLogger } from "@triarch/telemetry";
+import { freePorts } from "@triarch/test-support";
 import {
   startStoreMember,
   type EtcdServer,
   type InitialMember,
   type MemberAccess,
   type RunningStore,
-} from "../src/internal.ts";
+} from "../src/index.ts";
 import type { StoreOptions } from "./start-store.ts";
 
 interface ClusterOptions extends Partial<StoreOptions> {

@@ -5,7 +5,7 @@ import {
   type RaftNode,
   type RaftNodeOptions,
   type RaftNodeStatus,
-} from "@triarch/raft-node/internal";
+} from "@triarch/raft-node";
 
 /** A log of one member that is kept in memory: every proposal is committed in the next turn. */
 export class LoneRaft implements RaftNode {

@@ -1,9 +1,9 @@
 import { MessageChannel } from "node:worker_threads";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { waitFor } from "@triarch/time";
-import { connectStore, serveStore, type RunningStore } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { waitFor } from "@triarch/test-support";
+import { connectStore, serveStore, type RunningStore } from "../src/index.ts";
 import { LoneRaft } from "./lone-raft.ts";
 import { storeClientContract } from "./store-client-contract.ts";
 import { startStore, type StoreOptions } from "./start-store.ts";

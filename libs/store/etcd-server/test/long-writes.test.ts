@@ -1,7 +1,7 @@
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { type EtcdServer, type RunningStore } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { type EtcdServer, type RunningStore } from "../src/index.ts";
 import { startStore } from "./start-store.ts";
 
 // Deletes of many keys on a real member: later writes wait, reads do not, and a member that stops in the middle of one

@@ -2,9 +2,8 @@ import { rmSync } from "node:fs";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import type { Member } from "@triarch/etcd-proto";
-import { freePorts } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
-import { EtcdServerError, memberIdText, type EtcdServer, type RunningStore } from "../src/internal.ts";
+import { freePorts, waitFor } from "@triarch/test-support";
+import { EtcdServerError, memberIdText, type EtcdServer, type RunningStore } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { type StoreOptions } from "./start-store.ts";
 

@@ -9,6 +9,7 @@ import { Catalog } from "@triarch/backups";
 
 export async function startBucket(folder: string) {
   const sizes = new Map<string, number>();
+  const listedPrefixes: string[] = [];
   const mode = { isDown: false, isLocked: false, isVersioned: false, deniesMultipart: false };
   const server = createServer((request, response) => {
     void buffer(request).then(({ length }) => {
@@ -23,6 +24,7 @@ export async function startBucket(folder: string) {
       // Like R2, it has version ids even without versioning.
       response.setHeader("x-amz-version-id", "1");
       if (mode.isVersioned && request.method === "DELETE") response.setHeader("x-amz-delete-marker", "true");
+      if (query.has("list-type")) listedPrefixes.push(query.get("prefix") ?? "");
       const listed = query.has("list-type")
         ? [...sizes].filter(([name]) => name.startsWith(query.get("prefix") ?? ""))
         : [];
@@ -37,6 +39,7 @@ export async function startBucket(folder: string) {
   return {
     mode,
     sizes,
+    listedPrefixes,
     location: { url: "s3://vault", endpoint, region: "here", credentialsFile },
     catalog: () => new Catalog([...sizes].map(([name, sizeBytes]) => ({ name, sizeBytes }))),
     [Symbol.asyncDispose]: () => {

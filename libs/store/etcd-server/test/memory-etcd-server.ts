@@ -8,7 +8,7 @@ import {
   type ServerWatchSink,
   type StoreEvent,
   type StoreKeyValue,
-} from "../src/internal.ts";
+} from "../src/index.ts";
 
 /** The part of `EtcdServer` that the bridge calls, backed by the in-memory store, to test the bridge in isolation. */
 export function memoryEtcdServer(clock: Clock): { readonly server: EtcdServer; readonly store: MemoryStore } {

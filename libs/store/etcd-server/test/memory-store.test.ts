@@ -1,7 +1,7 @@
 import t from "tap";
 import { utf8 } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
-import { memoryStore } from "../src/internal.ts";
+import { FakeClock } from "@triarch/test-support";
+import { memoryStore } from "../src/index.ts";
 import { failsWith, storeClientContract } from "./store-client-contract.ts";
 
 storeClientContract("memory store", async () => {

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
-import { memberDataDir } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
+import { memberDataDir } from "../src/index.ts";
 import { reseed } from "../src/server/reseed.ts";
 import { LocalCluster } from "./local-cluster.ts";
 

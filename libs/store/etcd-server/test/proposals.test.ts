@@ -3,7 +3,7 @@ import { utf8 } from "@triarch/base";
 import { anonymous } from "@triarch/etcd-auth";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { systemPlatform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { clusterIdOf, memberIdOf, memberIdText } from "../src/members/member-ids.ts";
 import type { Consensus } from "../src/server/consensus.ts";
 import type { Flusher } from "../src/server/flusher.ts";

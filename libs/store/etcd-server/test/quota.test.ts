@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { utf8 } from "@triarch/base";
 import { AlarmAction, AlarmType } from "@triarch/etcd-proto";
 import t from "tap";
-import { waitFor } from "@triarch/time";
-import type { EtcdServer } from "../src/internal.ts";
+import { waitFor } from "@triarch/test-support";
+import type { EtcdServer } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
 const quotaBytes = 4_000_000;

@@ -1,5 +1,5 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { freePorts } from "@triarch/test-ports";
+import { freePorts } from "@triarch/test-support";
 
 /** Options of a test that needs the real programs. */
 export const needsEtcd = {

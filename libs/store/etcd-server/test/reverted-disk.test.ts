@@ -4,8 +4,8 @@ import { join } from "node:path";
 import t, { type Test } from "tap";
 import { emptyBytes, utf8 } from "@triarch/base";
 import { systemPlatform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
-import { readAbandonedMark, salvageMember } from "../src/internal.ts";
+import { waitFor } from "@triarch/test-support";
+import { readAbandonedMark, salvageMember } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
 t.setTimeout(240_000);

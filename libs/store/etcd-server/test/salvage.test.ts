@@ -5,9 +5,9 @@ import { utf8 } from "@triarch/base";
 import { InternalRaftRequest } from "@triarch/etcd-proto";
 import { systemPlatform as platform } from "@triarch/platform";
 import { emptyConfState } from "@triarch/raft";
-import { openLevelStore } from "@triarch/store-level/internal";
-import { createWal, nodeWalDisk } from "@triarch/wal/internal";
-import { memberDataDir, salvageMember } from "../src/internal.ts";
+import { openLevelStore } from "@triarch/store-level";
+import { createWal, nodeWalDisk } from "@triarch/wal";
+import { memberDataDir, salvageMember } from "../src/index.ts";
 
 function put(index: number, term: number) {
   const data = InternalRaftRequest.encode({ put: { key: utf8(`k${index}`), value: new Uint8Array(4_000).fill(term) } });

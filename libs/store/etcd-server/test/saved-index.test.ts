@@ -5,10 +5,10 @@ import t, { type Test } from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { encodeRevisionKey } from "@triarch/mvcc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { openLevelStore } from "@triarch/store-level/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { waitFor } from "@triarch/time";
-import { restoreIntoDataDir, type EtcdServer } from "../src/internal.ts";
+import { openLevelStore } from "@triarch/store-level";
+import { silentLogger } from "@triarch/telemetry";
+import { waitFor } from "@triarch/test-support";
+import { restoreMember, type EtcdServer } from "../src/index.ts";
 import { unsavedBytesMin as unsavedBytesDefault } from "../src/saved-index/index-saver.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
@@ -91,7 +91,7 @@ t.test("by default, a store and a restore of 16 MiB save an index", async (t) =>
   await cluster.close();
 
   const members = [{ name: "restored", peerUrls: ["http://127.0.0.1:0"] }];
-  await restoreIntoDataDir({ file, dataDir: cluster.dir("restored"), members, clusterToken: "restored" }, { platform });
+  await restoreMember(platform, { file, dataDir: cluster.dir("restored"), members, clusterToken: "restored" });
   t.ok(existsSync(fileOf(cluster, "restored")));
 });
 
@@ -183,17 +183,14 @@ t.test("a restore saves the index of what it has written", async (t) => {
     for (const keepsIndex of [true, false]) {
       await cluster.stop("m1");
       rmSync(cluster.dir("m1"), { recursive: true });
-      await restoreIntoDataDir(
-        {
-          file,
-          dataDir: cluster.dir("m1"),
-          members,
-          clusterToken: "test",
-          unsavedBytesMin,
-          ...options,
-        },
-        { platform },
-      );
+      await restoreMember(platform, {
+        file,
+        dataDir: cluster.dir("m1"),
+        members,
+        clusterToken: "test",
+        unsavedBytesMin,
+        ...options,
+      });
       if (!keepsIndex) rmSync(fileOf(cluster));
       t.equal(await start(cluster), keepsIndex);
       const restored = cluster.member("m1").server;

@@ -8,8 +8,8 @@ import {
   type SnapshotSchedule,
 } from "@triarch/backups";
 import { systemClock, utf8, utf8Text, type Clock } from "@triarch/base";
-import type { FakeClock } from "@triarch/time";
-import type { EtcdServer } from "../src/internal.ts";
+import type { FakeClock } from "@triarch/test-support";
+import type { EtcdServer } from "../src/index.ts";
 import { nextPoll } from "./local-cluster.ts";
 
 /** The wall clock of `clock`. Leases and timeouts stay on real time. */

@@ -4,7 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Test } from "tap";
 import { utf8 } from "@triarch/base";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import { LoneRaft } from "./lone-raft.ts";
 import { startStore } from "./start-store.ts";
 

@@ -3,8 +3,8 @@ import { basename, join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { FakeClock } from "@triarch/time";
-import { restoreIntoDataDir } from "../src/internal.ts";
+import { FakeClock } from "@triarch/test-support";
+import { restoreMember } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { filesIn, resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
 
@@ -37,15 +37,12 @@ t.test("only the leader saves, verifies and prunes snapshots, and a new leader c
   await setSchedule(second.server, { intervalMs, directory: join(two.file ?? "", "below"), keepCount: 1 });
   t.match(await resultFrom(second.server, clock.nowMs()), { error: /ENOTDIR/ });
   t.strictSame(filesIn(directory), [basename(two.file ?? "?")], "nothing came or went while it was stopped");
-  const restored = await restoreIntoDataDir(
-    {
-      file: two.file ?? "",
-      dataDir: join(t.testdirName, "restored"),
-      members: [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }],
-      clusterToken: "other",
-    },
-    { platform },
-  );
+  const restored = await restoreMember(platform, {
+    file: two.file ?? "",
+    dataDir: join(t.testdirName, "restored"),
+    members: [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }],
+    clusterToken: "other",
+  });
   t.equal(restored.snapshotRevision, two.revision);
   await cluster.close();
 });

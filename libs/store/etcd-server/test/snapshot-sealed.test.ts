@@ -4,9 +4,10 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createRegistry } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
-import { restoreIntoDataDir } from "../src/internal.ts";
+import { createRegistry } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
+import { unpackSnapshot } from "@triarch/backups";
+import { restoreMember } from "../src/index.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { filesIn, resultFrom, setSchedule, wallClockOf } from "./scheduled-snapshots.ts";
 
@@ -27,9 +28,10 @@ t.test("snapshots are encrypted; a failure is reported and deletes no older snap
   t.match(good, { file: /\.db\.sealed$/ });
   t.notOk(readFileSync(good.file ?? "").includes("distinctive"));
   const into = { dataDir: join(dir, "restored"), members: [{ name: "m1", peerUrls: ["http://127.0.0.1:0"] }] };
-  const restore = { ...into, file: good.file ?? "", clusterToken: "other" };
-  await t.rejects(restoreIntoDataDir(restore, { platform }), /--key-file/);
-  await restoreIntoDataDir({ ...restore, keyFile }, { platform });
+  const unpacking = { scratchDir: dir, sizeBytesMax: 1e9 };
+  await t.rejects(unpackSnapshot(good.file ?? "", unpacking, { platform }), /--key-file/);
+  const { file } = await unpackSnapshot(good.file ?? "", { ...unpacking, keyFile }, { platform });
+  await restoreMember(platform, { ...into, file, clusterToken: "other" });
 
   await setSchedule(server, { ...schedule, keyFile: join(dir, "none") });
   clock.stepWallClock(20_000);

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { restoreIntoDataDir, type EtcdServer, type RunningStore } from "../src/internal.ts";
+import { silentLogger } from "@triarch/telemetry";
+import { restoreMember, type EtcdServer, type RunningStore } from "../src/index.ts";
 import { LoneRaft } from "./lone-raft.ts";
 import { startStore } from "./start-store.ts";
 
@@ -46,10 +46,7 @@ t.test("after a save and restore, every old watcher must relist", async (t) => {
   t.equal(await save(first.server, file), 0, "the size told is the size sent");
   await first.close();
 
-  const result = await restoreIntoDataDir(
-    { file, dataDir: join(root, "second"), members, clusterToken: "two" },
-    { platform },
-  );
+  const result = await restoreMember(platform, { file, dataDir: join(root, "second"), members, clusterToken: "two" });
   t.strictSame(result, { revision: 1_000_000_501, snapshotRevision: 501, rows: result.rows });
   const second = await open(join(root, "second"), "two");
   t.not(second.clusterId, first.clusterId);
@@ -78,7 +75,7 @@ t.test("after a save and restore, every old watcher must relist", async (t) => {
   t.equal(utf8Text((await again.server.range({ key: utf8("/k/0") })).kvs[0]?.value ?? utf8("")), "new");
   await again.close();
   await t.rejects(open(join(root, "second"), "one"), /is not in this cluster/, "members of the old cluster stay out");
-  const twice = restoreIntoDataDir({ file, dataDir: join(root, "second"), members, clusterToken: "x" }, { platform });
+  const twice = restoreMember(platform, { file, dataDir: join(root, "second"), members, clusterToken: "x" });
   await t.rejects(twice, /holds a member already/);
 });
 
@@ -93,7 +90,7 @@ t.test("a damaged file leaves nothing behind", async (t) => {
   bytes.writeUInt8(bytes.readUInt8(9000) ^ 1, 9000);
   writeFileSync(file, bytes);
   await t.rejects(
-    restoreIntoDataDir({ file, dataDir: join(root, "second"), members, clusterToken: "two" }, { platform }),
+    restoreMember(platform, { file, dataDir: join(root, "second"), members, clusterToken: "two" }),
     /SHA-256/,
   );
   t.notOk(existsSync(join(root, "second", "member")));
@@ -118,7 +115,7 @@ t.test("etcdctl accepts the file", { skip: existsSync(etcdctl) ? false : "etcdct
 const recorded = recordedFile("cluster/snapshot.db");
 t.test("a real cluster's snapshot", async (t) => {
   const dataDir = t.testdir({});
-  const result = await restoreIntoDataDir({ file: recorded, dataDir, members, clusterToken: "two" }, { platform });
+  const result = await restoreMember(platform, { file: recorded, dataDir, members, clusterToken: "two" });
   const store = await open(dataDir, "two");
   const all = await store.server.range({ key: utf8("/registry/"), rangeEnd: utf8("/registry0") });
   t.ok(all.kvs.length > 10, `${all.kvs.length} keys`);

@@ -1,6 +1,6 @@
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { Alarms } from "../src/server/alarms.ts";
 import { SpaceGuard } from "../src/server/space-guard.ts";
 import { SpaceController } from "../src/server/space-controller.ts";

@@ -1,5 +1,5 @@
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { clearHoldMs, costOfTxn, SpaceGuard, type SpaceReading } from "../src/server/space-guard.ts";
 
 const disk = { freeBytes: 1e12, diskBytes: 2e12 };

@@ -1,7 +1,7 @@
 // Starts a member with the backup controller, as an API server's store thread does.
 import { backupExtension, type BackupSettings } from "@triarch/backups";
 import { systemPlatform as platform } from "@triarch/platform";
-import { startStoreMember, type MemberOptions, type RunningStore } from "../src/internal.ts";
+import { startStoreMember, type MemberOptions, type RunningStore } from "../src/index.ts";
 
 export interface StoreOptions extends Omit<MemberOptions, "startExtension">, BackupSettings {}
 

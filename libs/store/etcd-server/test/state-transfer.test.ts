@@ -3,9 +3,9 @@ import { join } from "node:path";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
-import type { RaftNodeOptions } from "@triarch/raft-node/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { type RunningStore } from "../src/internal.ts";
+import type { RaftNodeOptions } from "@triarch/raft-node";
+import { silentLogger } from "@triarch/telemetry";
+import { type RunningStore } from "../src/index.ts";
 import { LoneRaft } from "./lone-raft.ts";
 import { startStore } from "./start-store.ts";
 

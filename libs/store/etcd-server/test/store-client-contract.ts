@@ -1,6 +1,6 @@
 import t, { type Test } from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import { StoreError, type StoreClient } from "../src/internal.ts";
+import { StoreError, type StoreClient } from "../src/index.ts";
 import { WatchRecorder } from "./watch-recorder.ts";
 
 /** The store under test. Each test gets a new one. */

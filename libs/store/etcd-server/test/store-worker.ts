@@ -1,10 +1,10 @@
-// The store thread of a member, as a master runs it. It is killed, or else stopped by a message and given another member.
+// The store thread of a member, as a server runs it. It is killed, or else stopped by a message and given another member.
 import { once } from "node:events";
 import { parentPort, type MessagePort } from "node:worker_threads";
 import { assertDefined } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createLogger } from "@triarch/telemetry/internal";
-import { serveStore } from "../src/internal.ts";
+import { createLogger } from "@triarch/telemetry";
+import { serveStore } from "../src/index.ts";
 import { startStore, type StoreOptions } from "./start-store.ts";
 
 export interface StartOrder {

@@ -6,10 +6,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { startRaftNode } from "@triarch/raft-node/internal";
-import { FakeClock, waitFor } from "@triarch/time";
-import { nodeWalDisk } from "@triarch/wal/internal";
-import type { EtcdServer } from "../src/internal.ts";
+import { startRaftNode } from "@triarch/raft-node";
+import { FakeClock, waitFor } from "@triarch/test-support";
+import { nodeWalDisk } from "@triarch/wal";
+import type { EtcdServer } from "../src/index.ts";
 import { DiskHealth, headroomBytesMax } from "../src/server/disk-health.ts";
 import { LocalCluster } from "./local-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { utf8Text } from "@triarch/base";
-import type { StoreEvent, StoreFailure, StoreWatchHandlers } from "../src/internal.ts";
+import type { StoreEvent, StoreFailure, StoreWatchHandlers } from "../src/index.ts";
 
 /** Records a watch, checks its invariants as calls come, and lets a test wait for what it expects. */
 export class WatchRecorder implements StoreWatchHandlers {

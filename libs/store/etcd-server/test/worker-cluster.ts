@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { MessageChannel, Worker } from "node:worker_threads";
-import { freePorts } from "@triarch/test-ports";
-import { connectStore, type InitialMember, type StoreClient, type StoreStatus } from "../src/internal.ts";
+import { freePorts } from "@triarch/test-support";
+import { connectStore, type InitialMember, type StoreClient, type StoreStatus } from "../src/index.ts";
 import { nextPoll } from "./local-cluster.ts";
 import type { StartOrder } from "./store-worker.ts";
 

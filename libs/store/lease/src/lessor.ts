@@ -10,19 +10,18 @@
  *
  * Source: etcd server/lease/lessor.go describes the same rules.
  */
-import type { ByteString, Clock } from "@triarch/base";
-import { DeadlineHeap } from "./deadline-heap.ts";
+import { Heap, type ByteString, type Clock } from "@triarch/base";
 import { LeaseError } from "./errors.ts";
 import { leaseRowKey, encodeLeaseRow, type LeaseRow } from "./rows.ts";
 
-export const leaseTtlSecondsMax = 9_000_000_000;
+const leaseTtlSecondsMax = 9_000_000_000;
 /** Shorter TTLs are raised to this, because a lease must outlast an election. */
-export const leaseTtlSecondsMin = 2;
+const leaseTtlSecondsMin = 2;
 /** The most leases that may expire in one second after a promotion. The rest are spread over the following seconds. */
-export const revokesPerSecondMax = 1000;
+const revokesPerSecondMax = 1000;
 /** An expired lease is returned again after this long if its revoke has not been applied. */
-export const expiredRetryMs = 3000;
-export const checkpointIntervalSeconds = 300;
+const expiredRetryMs = 3000;
+const checkpointIntervalSeconds = 300;
 
 export interface LessorOptions {
   readonly clock: Clock;
@@ -50,13 +49,21 @@ interface Lease {
   readonly keys: Set<ByteString>;
 }
 
+/** A changed deadline is pushed again. The stale entry is recognized by its `deadlineMs`, and skipped. */
+interface Deadline {
+  readonly leaseId: bigint;
+  readonly deadlineMs: number;
+}
+
+const byDeadline = (left: Deadline, right: Deadline): number => left.deadlineMs - right.deadlineMs;
+
 export class Lessor {
   readonly #clock: Clock;
   readonly #ttlSecondsMin: number;
   readonly #leases = new Map<bigint, Lease>();
   readonly #leaseOfKey = new Map<ByteString, Lease>();
-  readonly #due = new DeadlineHeap();
-  readonly #checkpoints = new DeadlineHeap();
+  readonly #due = new Heap(byDeadline);
+  readonly #checkpoints = new Heap(byDeadline);
   #primary = false;
 
   constructor(options: LessorOptions) {
@@ -308,7 +315,7 @@ export class Lessor {
   /** Renewals leave stale heap entries, so the heaps are rebuilt once they hold more than four per lease. */
   #dropStaleDeadlines(): void {
     const entriesMax = 4 * this.#leases.size + 1024;
-    if (this.#due.size + this.#checkpoints.size <= entriesMax) return;
+    if (this.#due.items.length + this.#checkpoints.items.length <= entriesMax) return;
     this.#due.clear();
     this.#checkpoints.clear();
     for (const { id, dueMs, nextCheckpointMs } of this.#leases.values()) {

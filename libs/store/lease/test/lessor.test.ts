@@ -1,6 +1,6 @@
 import t from "tap";
-import { hex, seededRng } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
+import { seededRng } from "@triarch/base";
+import { FakeClock } from "@triarch/test-support";
 import { decodeLeaseRow, encodeLeaseRow, LeaseError, Lessor, pickLeaseId } from "../src/index.ts";
 
 const outcome = (run: () => unknown): string => {
@@ -37,8 +37,8 @@ t.test("grant: minimum and maximum TTL, duplicates, the row", async (t) => {
     "leaseTtlTooLarge",
   );
   const { row } = lessor.grant({ id: 0x1234n, ttlSeconds: 60 });
-  t.equal(hex(row.key), "0000000000001234");
-  t.equal(hex(row.value), "08b424" + "103c", "no third field: the whole TTL");
+  t.equal(row.key.toHex(), "0000000000001234");
+  t.equal(row.value.toHex(), "08b424" + "103c", "no third field: the whole TTL");
   t.same(decodeLeaseRow(row), { id: 0x1234n, ttlSeconds: 60, checkpointSeconds: 0 });
 });
 
@@ -86,7 +86,7 @@ t.test("keys: one lease each, sorted on revoke", async (t) => {
   t.same(lessor.timeToLive(1n)?.keys, ["a", "b"]);
   const { keys, rowKey } = lessor.revoke(1n);
   t.same(keys, ["a", "b"]);
-  t.equal(hex(rowKey), "0000000000000001");
+  t.equal(rowKey.toHex(), "0000000000000001");
   t.equal(
     outcome(() => lessor.revoke(1n)),
     "leaseNotFound",

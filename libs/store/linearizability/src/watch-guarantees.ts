@@ -20,9 +20,6 @@ export type SeenResponse =
   /** The store reports that all events up to this revision have been sent. */
   | { readonly kind: "progress"; readonly revision: number };
 
-/** @deprecated Use `SeenResponse`. */
-export type WatchAnswer = SeenResponse;
-
 /** One watcher from its creation to its end. A watcher that resumes after a broken connection starts a new trace. */
 export interface WatchTrace {
   readonly name: string;
@@ -34,7 +31,7 @@ export interface WatchTrace {
 }
 
 /** Events arrive in revision order. */
-export function checkOrdered({ name, answers }: WatchTrace): readonly string[] {
+function checkOrdered({ name, answers }: WatchTrace): readonly string[] {
   const lines: string[] = [];
   let last = 0;
   for (const event of eventsOf(answers)) {
@@ -45,7 +42,7 @@ export function checkOrdered({ name, answers }: WatchTrace): readonly string[] {
 }
 
 /** No event arrives twice. */
-export function checkUnique({ name, answers }: WatchTrace): readonly string[] {
+function checkUnique({ name, answers }: WatchTrace): readonly string[] {
   const seen = new Set<string>();
   return eventsOf(answers).flatMap(({ key, modRevision }) => {
     const id = `${modRevision} ${key}`;
@@ -56,7 +53,7 @@ export function checkUnique({ name, answers }: WatchTrace): readonly string[] {
 }
 
 /** The events of one revision arrive in one response, or in responses that are marked as fragments. */
-export function checkAtomic({ name, answers }: WatchTrace): readonly string[] {
+function checkAtomic({ name, answers }: WatchTrace): readonly string[] {
   const lines: string[] = [];
   let last: { readonly revision: number; readonly fragment: boolean } | undefined;
   for (const response of answers) {
@@ -72,7 +69,7 @@ export function checkAtomic({ name, answers }: WatchTrace): readonly string[] {
 }
 
 /** No event is missing between the first and the last received, and every received event really happened. */
-export function checkReliable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
+function checkReliable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
   const { name, matches, answers, completeTo } = trace;
   const got = eventsOf(answers);
   const first = got[0]?.modRevision ?? Infinity;
@@ -92,7 +89,7 @@ export function checkReliable(trace: WatchTrace, history: readonly SeenEvent[]):
 }
 
 /** A watcher that starts at a revision gets the first event from there on, none before, and skips none. */
-export function checkResumable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
+function checkResumable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
   const { name, startRevision, matches, answers, completeTo } = trace;
   const [first] = eventsOf(answers);
   const early = eventsOf(answers).filter((event) => event.modRevision < startRevision);
@@ -107,7 +104,7 @@ export function checkResumable(trace: WatchTrace, history: readonly SeenEvent[])
 }
 
 /** A progress response follows all events up to its revision, and no such event arrives after it. */
-export function checkBookmarkable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
+function checkBookmarkable(trace: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
   const { name, startRevision, matches, answers } = trace;
   const lines: string[] = [];
   const received = new Set<string>();
@@ -135,7 +132,7 @@ export function checkBookmarkable(trace: WatchTrace, history: readonly SeenEvent
 }
 
 /** If an event carries a previous value, it is the value that the key really had. */
-export function checkPreviousValues({ name, answers }: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
+function checkPreviousValues({ name, answers }: WatchTrace, history: readonly SeenEvent[]): readonly string[] {
   const before = new Map<string, string | undefined>();
   const expected = new Map<string, string | undefined>();
   for (const event of history) {

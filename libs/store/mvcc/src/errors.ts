@@ -1,5 +1,3 @@
-import { hex } from "@triarch/base";
-
 /**
  * The reasons for which the store rejects a request. A rejected request changes nothing. Callers branch on
  * `failure.code`.
@@ -71,7 +69,7 @@ export class RestoreError extends Error {
     const what =
       failure.code === "missingRevisions"
         ? `no row between revisions ${failure.after} and ${failure.found}`
-        : `the row with key ${hex(failure.rowKey)} is no revision of a key`;
+        : `the row with key ${failure.rowKey.toHex()} is no revision of a key`;
     super(`stored rows: ${what}; restore this member from a peer or a snapshot`, options);
     this.failure = failure;
   }

@@ -1,16 +1,12 @@
 export { MemoryBackend } from "./backend.ts";
 export type { Pause, Row, RowBackend } from "./backend.ts";
 export { BulkIndex } from "./bulk-index.ts";
-export type { CompactionStep } from "./compaction.ts";
 export type { EncodedRange } from "./encoded-range.ts";
 export type { RangeOptions } from "./range.ts";
 export { MvccError, RestoreError } from "./errors.ts";
-export type { MvccFailure, RestoreFailure } from "./errors.ts";
-export type { KvHash } from "./hash-kv.ts";
+export type { MvccFailure } from "./errors.ts";
 export { keyRange } from "./key-range.ts";
-export type { KeyRange } from "./key-range.ts";
 export { decodeRevisionKey, encodeRevisionKey } from "./revision.ts";
-export type { Revision } from "./revision.ts";
 export type { IndexedRows, SavedIndex } from "./saved-index.ts";
 export { slicedMap } from "./sliced.ts";
 export { MvccStore, openMvccStore } from "./store.ts";
@@ -24,7 +20,6 @@ export {
   validateRange,
   validateTxn,
 } from "./validate.ts";
-export { defaultWatchLimits } from "./watch-hub.ts";
 export type { WatchLimits } from "./watch-hub.ts";
 export type { Watch, WatchRequest, WatchSink } from "./watcher.ts";
 export type { LeaseAttachments } from "./write-txn.ts";

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freePort } from "@triarch/test-ports";
+import { freePort } from "@triarch/test-support";
 
 export const etcdPath = "/usr/bin/etcd";
 const etcdctlPath = "/usr/bin/etcdctl";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { assert } from "@triarch/base";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { nodeWalDisk } from "@triarch/wal/internal";
+import { silentLogger } from "@triarch/telemetry";
+import { nodeWalDisk } from "@triarch/wal";
 import { defaultLimits } from "./limits.ts";
 import { MemberHistory } from "./history/member-history.ts";
 import { Driver } from "./node/driver.ts";

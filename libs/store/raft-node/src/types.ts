@@ -1,8 +1,8 @@
 /** The public types of the Raft driver: its options, its callbacks and the `RaftNode` interface. */
 import type { Clock, Rng, Timers } from "@triarch/base";
 import type { ConfChange, ConfState, Entry, MemberId, ProgressStatus, Role } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
-import type { WalDisk } from "@triarch/wal/internal";
+import type { Logger } from "@triarch/telemetry";
+import type { WalDisk } from "@triarch/wal";
 import type { TermSpan } from "./history/term-spans.ts";
 import type { CreatePeerTransport } from "./node/peer-transport.ts";
 

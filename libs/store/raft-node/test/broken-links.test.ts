@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import t, { type Test } from "tap";
 import { assertDefined, systemClock, systemTimers, utf8Text, type Clock, type Timers } from "@triarch/base";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { transportLimits } from "../src/limits.ts";
 import { proposeAll, TestCluster } from "./support.ts";
 
@@ -96,7 +96,8 @@ t.test("silence replaces both connections at once", async (t) => {
   relay.mute();
   // A response that was already on its way would count as a sign of life.
   for (let turns = 0; turns < 10; turns++) await systemTimers.nextTurn();
-  checkAfter(transportLimits.silenceMaxMs + 1);
+  // The limit grows with the measured round trip, which a busy machine lengthens. At twice the limit, inbound connections end too.
+  checkAfter(1.9 * transportLimits.silenceMaxMs);
   await write("after");
   t.strictSame(leader.machine.items, ["before", "after"]);
 });

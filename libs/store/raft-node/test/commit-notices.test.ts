@@ -2,7 +2,7 @@
 import t from "tap";
 import { emptyBytes, systemTimers, type Timers } from "@triarch/base";
 import { makeMessage, type Message } from "@triarch/raft";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { commitNoticeDelayMs } from "../src/limits.ts";
 import { CommitNotices } from "../src/node/commit-notices.ts";
 

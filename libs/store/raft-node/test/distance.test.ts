@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
 import { assertDefined, systemTimers, type Timers } from "@triarch/base";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { transportLimits } from "../src/limits.ts";
 import { proposeAll, TestCluster } from "./support.ts";
 

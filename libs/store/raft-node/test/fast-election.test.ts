@@ -2,7 +2,7 @@
 import t from "tap";
 import { seededRng, systemTimers, type Timers } from "@triarch/base";
 import type { Role } from "@triarch/raft";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { fastElectionAttemptsMax } from "../src/limits.ts";
 import { FastElection } from "../src/node/fast-election.ts";
 import { TestCluster } from "./support.ts";

@@ -1,10 +1,8 @@
 import t from "tap";
-import { fork } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { freePort } from "@triarch/test-ports";
-import { waitFor } from "@triarch/time";
+import { freePort, waitFor } from "@triarch/test-support";
 import type { MemberConfig, Order, Report } from "./member-process.ts";
 import { tempDir, texts } from "./support.ts";
 

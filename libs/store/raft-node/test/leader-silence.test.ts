@@ -1,5 +1,5 @@
 import t from "tap";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { defaultTiming } from "../src/limits.ts";
 import { LeaderSilence } from "../src/node/leader-silence.ts";
 

@@ -1,11 +1,9 @@
 // How many entries are kept in memory and on disk, by count and by bytes, including entries replayed after a restart.
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { MemoryStorage, emptyConfState } from "@triarch/raft";
-import type { Entry } from "@triarch/raft";
-import { FakeClock } from "@triarch/time";
-import { createWal, nodeWalDisk, openWal } from "@triarch/wal/internal";
-import type { Wal } from "@triarch/wal/internal";
+import { emptyConfState, type Entry, MemoryStorage } from "@triarch/raft";
+import { FakeClock } from "@triarch/test-support";
+import { createWal, nodeWalDisk, openWal, type Wal } from "@triarch/wal";
 import { defaultLimits } from "../src/limits.ts";
 import { LogRetention, staleEntryMs } from "../src/node/log-retention.ts";
 import { replicatedIndex } from "../src/node/replicated-index.ts";

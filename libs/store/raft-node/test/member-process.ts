@@ -1,7 +1,7 @@
 /** One member in its own process, so that it can be killed. It is controlled by IPC messages. */
 import { seededRng, utf8 } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { startRaftNode } from "../src/internal.ts";
+import { startRaftNode } from "../src/index.ts";
 import { ListMachine } from "./support.ts";
 
 export interface MemberConfig {

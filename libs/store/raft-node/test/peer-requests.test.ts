@@ -1,9 +1,9 @@
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
-import { FakeClock, waitFor } from "@triarch/time";
+import { FakeClock, waitFor } from "@triarch/test-support";
 import { transportLimits } from "../src/limits.ts";
 import { PeerRequests, PeerRequestHandler } from "../src/transport/peer-requests.ts";
-import { RaftNodeError } from "../src/internal.ts";
+import { RaftNodeError } from "../src/index.ts";
 import { TestCluster } from "./support.ts";
 
 async function failureOf(pending: Promise<unknown> | undefined): Promise<string> {

@@ -1,6 +1,6 @@
 import t from "tap";
 import { makeMessage } from "@triarch/raft";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { QuorumContact } from "../src/node/quorum-contact.ts";
 import { TestCluster } from "./support.ts";
 

@@ -1,7 +1,6 @@
 import t from "tap";
-import type { Logger } from "@triarch/telemetry/internal";
-import { silentLogger } from "@triarch/telemetry/internal";
-import { FakeClock } from "@triarch/time";
+import { type Logger, silentLogger } from "@triarch/telemetry";
+import { FakeClock } from "@triarch/test-support";
 import { RejectionLog, rejectionRepeatMs, rejectionsMax } from "../src/transport/rejection-log.ts";
 
 function rejectionLog(): { log: RejectionLog; lines: object[]; pass: (ms: number) => void } {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { proposeAll, TestCluster, texts } from "./support.ts";
 
 const ids = [1n, 2n, 3n];

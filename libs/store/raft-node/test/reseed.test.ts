@@ -1,13 +1,11 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
-import { reseedStateMachine } from "../src/internal.ts";
-import type { LogPosition, SnapshotMeta } from "../src/internal.ts";
-import { ListMachine, proposeAll, TestCluster, texts } from "./support.ts";
-import type { TestMember } from "./support.ts";
+import { waitFor } from "@triarch/test-support";
+import { type LogPosition, reseedStateMachine, type SnapshotMeta } from "../src/index.ts";
+import { ListMachine, proposeAll, TestCluster, type TestMember, texts } from "./support.ts";
 
 type Tap = Pick<typeof t, "strictSame" | "teardown">;
 

@@ -4,8 +4,8 @@ import t from "tap";
 import { assertDefined } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { RawNode } from "@triarch/raft";
-import { waitFor } from "@triarch/time";
-import { nodeWalDisk, type WalDisk } from "@triarch/wal/internal";
+import { waitFor } from "@triarch/test-support";
+import { nodeWalDisk, type WalDisk } from "@triarch/wal";
 import { proposeAll, TestCluster } from "./support.ts";
 
 /** The real file system, whose `fdatasync` can be held up. */

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { once } from "node:events";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
+import { createCa, issueCertificate } from "@triarch/pki";
 import t, { type Test } from "tap";
 import { transportLimits } from "../src/limits.ts";
 import { frame, frameTypes } from "../src/transport/frames.ts";

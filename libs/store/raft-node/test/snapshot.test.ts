@@ -2,9 +2,8 @@ import t from "tap";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { utf8 } from "@triarch/base";
-import { waitFor } from "@triarch/time";
-import { ListMachine, proposeAll, TestCluster, texts } from "./support.ts";
-import type { TestMember } from "./support.ts";
+import { waitFor } from "@triarch/test-support";
+import { ListMachine, proposeAll, TestCluster, type TestMember, texts } from "./support.ts";
 
 const limits = { catchUpEntries: 100 };
 

@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { seededRng, utf8, utf8Text } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { Entry } from "@triarch/raft";
-import { waitFor } from "@triarch/time";
-import { startRaftNode } from "../src/internal.ts";
-import type {
-  LogPosition,
-  OutgoingSnapshot,
-  RaftNode,
-  RaftNodeOptions,
-  SnapshotMeta,
-  StateMachine,
-} from "../src/internal.ts";
+import { waitFor } from "@triarch/test-support";
+import {
+  type LogPosition,
+  type OutgoingSnapshot,
+  type RaftNode,
+  type RaftNodeOptions,
+  type SnapshotMeta,
+  startRaftNode,
+  type StateMachine,
+} from "../src/index.ts";
 
 interface Teardown {
   teardown(run: () => void | Promise<void>): void;

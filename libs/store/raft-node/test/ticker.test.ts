@@ -1,6 +1,6 @@
 import t from "tap";
 import { seededRng } from "@triarch/base";
-import { FakeClock } from "@triarch/time";
+import { FakeClock } from "@triarch/test-support";
 import { defaultTiming } from "../src/limits.ts";
 import { LeaderSilence } from "../src/node/leader-silence.ts";
 import { Ticker } from "../src/node/ticker.ts";

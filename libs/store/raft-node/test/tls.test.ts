@@ -2,10 +2,9 @@ import t from "tap";
 import { connect } from "node:net";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { createCa, issueCertificate } from "@triarch/pki/internal";
-import { waitFor } from "@triarch/time";
-import { proposeAll, TestCluster, texts } from "./support.ts";
-import type { TestMember } from "./support.ts";
+import { createCa, issueCertificate } from "@triarch/pki";
+import { waitFor } from "@triarch/test-support";
+import { proposeAll, TestCluster, type TestMember, texts } from "./support.ts";
 
 const nowMs = Date.now();
 const ca = await createCa({ commonName: "peers", nowMs, validityDays: 1 });

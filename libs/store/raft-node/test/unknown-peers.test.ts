@@ -1,13 +1,11 @@
 import t from "tap";
-import { connect } from "node:net";
-import type { Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { once } from "node:events";
 import { makeMessage } from "@triarch/raft";
-import { waitFor } from "@triarch/time";
+import { waitFor } from "@triarch/test-support";
 import { frame, FrameReader, frameTypes, messageFrames } from "../src/transport/frames.ts";
 import { decodeHelloResponse, encodeHello } from "../src/transport/handshake.ts";
-import { proposeAll, TestCluster } from "./support.ts";
-import type { TestMember } from "./support.ts";
+import { proposeAll, TestCluster, type TestMember } from "./support.ts";
 
 const hello = { version: 1, clusterId: 0xc1n, memberId: 2n, to: 1n, kind: "control" } as const;
 

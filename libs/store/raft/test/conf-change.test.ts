@@ -1,5 +1,4 @@
 import t from "tap";
-import { hex } from "@triarch/base";
 import {
   changeConfiguration,
   ConfChangeDecodeError,
@@ -18,9 +17,9 @@ const largestId = 0xffffffffffffffffn;
 
 t.test("the wire form is raftpb's", (t) => {
   const addOne: ConfChange = { version: 1, id: 0n, type: "addNode", nodeId: 1n, context: none };
-  t.equal(hex(encodeConfChange(addOne).data), "080010001801");
+  t.equal(encodeConfChange(addOne).data.toHex(), "080010001801");
   const removeLarge: ConfChange = { version: 1, id: 300n, type: "removeNode", nodeId: largestId, context: some };
-  t.equal(hex(encodeConfChange(removeLarge).data), "08ac02" + "1001" + "18ffffffffffffffffff01" + "22030102ff");
+  t.equal(encodeConfChange(removeLarge).data.toHex(), "08ac02" + "1001" + "18ffffffffffffffffff01" + "22030102ff");
   const joint: ConfChange = {
     version: 2,
     transition: "jointExplicit",
@@ -30,7 +29,7 @@ t.test("the wire form is raftpb's", (t) => {
     ],
     context: some,
   };
-  t.equal(hex(encodeConfChange(joint).data), "0802" + "120408001002" + "120408031003" + "1a030102ff");
+  t.equal(encodeConfChange(joint).data.toHex(), "0802" + "120408001002" + "120408031003" + "1a030102ff");
   t.equal(encodeConfChange(joint).type, "confChangeV2");
   t.equal(encodeConfChange(addOne).type, "confChange");
   t.end();

@@ -4,7 +4,7 @@ import t from "tap";
 import { utf8 } from "@triarch/base";
 import { Level } from "level";
 import { systemPlatform as platform } from "@triarch/platform";
-import { openLevelStore } from "../src/internal.ts";
+import { openLevelStore } from "../src/index.ts";
 import { failureOf, keysOf, temporaryDirectory } from "./support.ts";
 
 t.test("rows of every bucket survive a reopen, with the applied position", async (t) => {

@@ -3,7 +3,7 @@ import t from "tap";
 import { utf8, type ByteString } from "@triarch/base";
 import { openMvccStore, type LeaseAttachments, type MvccStore } from "@triarch/mvcc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { openLevelStore, type BucketRow, type LevelStore } from "../src/internal.ts";
+import { openLevelStore, type BucketRow, type LevelStore } from "../src/index.ts";
 import { temporaryDirectory } from "./support.ts";
 
 const noLeases: LeaseAttachments = {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LevelStoreError, type Bucket, type LevelStore } from "../src/internal.ts";
+import { LevelStoreError, type Bucket, type LevelStore } from "../src/index.ts";
 
 export async function temporaryDirectory(): Promise<{ readonly path: string; remove(): Promise<void> }> {
   const path = await mkdtemp(join(tmpdir(), "triarch-level-"));

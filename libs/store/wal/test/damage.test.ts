@@ -2,8 +2,8 @@ import t from "tap";
 import { cpSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createWal, nodeWalDisk, openWal, WalError } from "../src/internal.ts";
-import type { WalDisk, WalFile } from "../src/internal.ts";
+import { createWal, nodeWalDisk, openWal, WalError } from "../src/index.ts";
+import type { WalDisk, WalFile } from "../src/index.ts";
 import { FuzzDisk } from "./fuzz-disk.ts";
 import {
   create,

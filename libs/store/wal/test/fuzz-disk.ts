@@ -1,4 +1,4 @@
-import type { WalDisk, WalFile } from "../src/internal.ts";
+import type { WalDisk, WalFile } from "../src/index.ts";
 
 /** Contents of files by name. */
 export type Files = ReadonlyMap<string, Uint8Array>;

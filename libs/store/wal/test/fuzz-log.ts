@@ -1,8 +1,8 @@
 /** Random logs, with an independent model of their contents and of what replay may return after they are damaged. */
 import { assertDefined, type Rng } from "@triarch/base";
 import type { Entry, HardState } from "@triarch/raft";
-import { createWal } from "../src/internal.ts";
-import type { WalSnapshot } from "../src/internal.ts";
+import { createWal } from "../src/index.ts";
+import type { WalSnapshot } from "../src/index.ts";
 import { FuzzDisk, type Files } from "./fuzz-disk.ts";
 import { metadata, start } from "./support.ts";
 

@@ -1,8 +1,8 @@
 import t from "tap";
 import { readFileSync } from "node:fs";
 import { systemPlatform as platform } from "@triarch/platform";
-import { nodeWalDisk, verifyWal, walRecords } from "../src/internal.ts";
-import type { WalRecord } from "../src/internal.ts";
+import { nodeWalDisk, verifyWal, walRecords } from "../src/index.ts";
+import type { WalRecord } from "../src/index.ts";
 import {
   create,
   editFile,

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemPlatform as platform } from "@triarch/platform";
-import { nodeWalDisk, openWal, WalError } from "../src/internal.ts";
+import { nodeWalDisk, openWal, WalError } from "../src/index.ts";
 import { create, entries, metadata, replayOf, segmentFiles, tempDir, restartEntries } from "./support.ts";
 
 restartEntries();

@@ -2,8 +2,8 @@ import t from "tap";
 import { readdirSync } from "node:fs";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { Entry } from "@triarch/raft";
-import { nodeWalDisk, openWal, walExists } from "../src/internal.ts";
-import type { CatchUpBounds } from "../src/internal.ts";
+import { nodeWalDisk, openWal, walExists } from "../src/index.ts";
+import type { CatchUpBounds } from "../src/index.ts";
 import { create, entries, metadata, replayOf, segmentFiles, start, tempDir, restartEntries } from "./support.ts";
 
 restartEntries();

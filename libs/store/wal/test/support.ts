@@ -5,8 +5,8 @@ import { seededRng } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { emptyConfState } from "@triarch/raft";
 import type { Entry } from "@triarch/raft";
-import { createWal, nodeWalDisk, openWal } from "../src/internal.ts";
-import type { Wal, WalDisk, WalReplay, WalSnapshot } from "../src/internal.ts";
+import { createWal, nodeWalDisk, openWal } from "../src/index.ts";
+import type { Wal, WalDisk, WalReplay, WalSnapshot } from "../src/index.ts";
 
 export const metadata = { clusterId: 0xfeedn, memberId: 0xaa01n };
 export const start: WalSnapshot = {

@@ -2,8 +2,8 @@
 // lose.
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { nodeWalDisk, openWal } from "../src/internal.ts";
-import type { WalDisk, WalFile } from "../src/internal.ts";
+import { nodeWalDisk, openWal } from "../src/index.ts";
+import type { WalDisk, WalFile } from "../src/index.ts";
 import { create, entries, metadata, tempDir, restartEntries } from "./support.ts";
 
 restartEntries();

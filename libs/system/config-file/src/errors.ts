@@ -1,5 +1,5 @@
 export interface ConfigFileFailure {
-  readonly code: "unreadable" | "syntax" | "invalid";
+  readonly code: "unreadable" | "tooLarge" | "syntax" | "invalid";
   /** Each problem names a line or a field, and a remedy. None quotes a value, which may be a secret. */
   readonly problems: readonly string[];
 }
@@ -9,8 +9,8 @@ export class ConfigFileError extends Error {
   override readonly name = "ConfigFileError";
   readonly failure: ConfigFileFailure;
 
-  constructor(file: string, failure: ConfigFileFailure) {
-    super(failure.problems.map((problem) => `${file}: ${problem}`).join("\n"));
+  constructor(file: string, failure: ConfigFileFailure, options?: ErrorOptions) {
+    super(failure.problems.map((problem) => `${file}: ${problem}`).join("\n"), options);
     this.failure = failure;
   }
 }

@@ -1,3 +1,5 @@
-export * from "./internal.ts";
-// These take the place of the exports of the same names above.
-export { readYamlFile } from "./compat/platform.ts";
+export { ConfigFileError, fieldName } from "./errors.ts";
+export { validate } from "./schema.ts";
+export { parseYaml, readYamlFile } from "./yaml.ts";
+export { readUserFile, requireSize } from "./user-file.ts";
+export { findRepeatedKey, lineAt, pastingProblem } from "./yaml-mistakes.ts";

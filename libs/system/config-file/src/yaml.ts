@@ -4,9 +4,11 @@ import { isScalar, parseAllDocuments, visit, type Document, type ErrorCode, type
 import { decodeText } from "@triarch/base";
 import type { WithPlatform } from "@triarch/platform";
 import { ConfigFileError } from "./errors.ts";
+import { readUserFile, requireSize } from "./user-file.ts";
+import { findRepeatedKey, lineAt, misreadValue, pastingProblem, restoreMarkedWords } from "./yaml-mistakes.ts";
 
 export interface YamlOptions {
-  /** Numbers and booleans become the text that was typed, so that `0600` and `1.10` keep their digits. */
+  /** Numbers and booleans become the text that was typed, so that `0600` and `1.10` keep their digits. So does `!word`. */
   readonly scalarsAsTyped?: boolean;
   /** By default a null field is an absent one, as elsewhere in Kubernetes. */
   readonly keepNulls?: boolean;
@@ -15,7 +17,6 @@ export interface YamlOptions {
 }
 
 const remedies: Partial<Record<ErrorCode, string>> = {
-  DUPLICATE_KEY: "the key is repeated; keep one",
   TAB_AS_INDENT: "indent with spaces instead of tabs",
   BAD_INDENT: "check the indentation and the brackets",
   MISSING_CHAR: "a quote, bracket, comma, colon or space is missing",
@@ -24,16 +25,12 @@ const remedies: Partial<Record<ErrorCode, string>> = {
 const generalRemedy =
   "write `key: value` on each line, check the indentation, and quote values with special characters";
 
-/** Like `parseYaml`. @throws ConfigFileError "unreadable" | "syntax" */
+/** Like `parseYaml`. @throws ConfigFileError "unreadable" | "tooLarge" | "syntax" */
 export async function readYamlFile(
   file: string,
   { platform, ...options }: WithPlatform & YamlOptions,
 ): Promise<unknown> {
-  const content = await platform.files.readFile(file).catch((error: NodeJS.ErrnoException) => {
-    const problems = [`cannot be read (${error.code}); check the path and its permissions`];
-    throw new ConfigFileError(file, { code: "unreadable", problems });
-  });
-  return parseYaml(content, file, options);
+  return parseYaml(await readUserFile(file, { platform }), file, options);
 }
 
 /**
@@ -41,22 +38,30 @@ export async function readYamlFile(
  *
  * @param file its name in messages
  * @returns undefined if the file has no content
- * @throws ConfigFileError "syntax"
+ * @throws ConfigFileError "tooLarge" | "syntax"
  */
 export function parseYaml(content: string | Uint8Array, file: string, options: YamlOptions = {}): unknown {
   const invalid = (problem: string) => new ConfigFileError(file, { code: "syntax", problems: [problem] });
+  requireSize(file, content.length);
   const text = textOf(content);
   if (text === undefined) throw invalid("is not valid UTF-8 or UTF-16; save it as UTF-8");
-  const uniqueKeys = options.allowDuplicateKeys !== true;
-  const documents = parseAllDocuments(text, { merge: true, uniqueKeys, logLevel: "silent" });
+  const documents = parseAllDocuments(text, { merge: true, uniqueKeys: false, logLevel: "silent" });
   const [error] = documents.flatMap(({ errors }) => errors);
-  if (error !== undefined) throw invalid(describe(error));
+  if (error !== undefined) throw invalid(pastingProblem(text) ?? describe(error));
+  if (options.scalarsAsTyped === true) documents.forEach(restoreMarkedWords);
   const [document, ...others] = documents.filter((candidate) => !isEmpty(candidate));
   if (others.length > 0) throw invalid(`has ${others.length + 1} YAML documents; remove the \`---\` between them`);
   if (document === undefined) return undefined;
+  const problem = misreadValue(document, text);
+  if (problem !== undefined) throw invalid(problem);
+  const repeated = options.allowDuplicateKeys === true ? undefined : findRepeatedKey(document);
+  if (repeated !== undefined) {
+    const position = `line ${lineAt(text, repeated)}, column ${repeated - text.lastIndexOf("\n", repeated)}`;
+    throw invalid(`not valid YAML at ${position}: the key is repeated; keep one`);
+  }
   const offset = options.keepNulls === true ? undefined : findBareKey(document);
   if (offset !== undefined) {
-    const line = text.slice(0, offset).split("\n").length;
+    const line = lineAt(text, offset);
     throw invalid(`a key at line ${line} has no value; write \`key: value\`, with a space after the colon`);
   }
   if (options.scalarsAsTyped === true) restoreSource(document);

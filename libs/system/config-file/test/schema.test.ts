@@ -1,6 +1,6 @@
 import t from "tap";
 import * as z from "zod/mini";
-import { parseYaml } from "../src/internal.ts";
+import { parseYaml } from "../src/index.ts";
 import { validate } from "../src/schema.ts";
 
 const schema = z.strictObject({ keys: z.array(z.strictObject({ name: z.string(), mode: z.enum(["a", "b"]) })) });

@@ -1,6 +1,7 @@
 import t from "tap";
+import { parseDocument, visit } from "yaml";
 import { systemPlatform as platform } from "@triarch/platform";
-import { parseYaml, readYamlFile } from "../src/internal.ts";
+import { findRepeatedKey, parseYaml, readUserFile, readYamlFile } from "../src/index.ts";
 
 const text = "a: True\nb: ~\nc: null\nd:\ne: [1, null]\n";
 
@@ -37,4 +38,47 @@ t.test("an error names the file and the remedy, and quotes nothing", async (t) =
     failure: { code: "unreadable" },
     message: /ENOENT/,
   });
+});
+
+t.test("no value is emptied or changed by the way in which it was typed", async (t) => {
+  const typed = (content: string) => parseYaml(content, "f", { scalarsAsTyped: true, keepNulls: true });
+  t.strictSame(typed("a: !Secret1\nb: &Secret2 # mine\nc: &c\nd: *c\ne: !!str 1\nf: 'x\u00a0'\ng: x\u00a0y"), {
+    a: "!Secret1",
+    b: "&Secret2",
+    c: null,
+    d: null,
+    e: "1",
+    f: "x\u00a0",
+    g: "x\u00a0y",
+  });
+  for (const value of ["!SECRET x", "! SECRET", "!!SECRET"])
+    t.throws(() => typed(`a: 1\nb: ${value}`), /^f: a value at line 2 begins with !, [a-z YAML;]+$/, value);
+  t.throws(() => parseYaml("a: !Secret1", "f"), /begins with !/);
+  for (const content of ["a:\n\u00a0\u00a0b: 1", "a: 1\nb:\u00a02", "a: 1\nb: x\u00a0", "a:\n-\u00a0x"])
+    t.throws(() => typed(content), /line 2 has a non-breaking space/, content);
+  t.throws(() => typed("```yaml\na: 1\n```\n"), /line 1 is a Markdown fence/);
+  t.throws(() => typed("a: {b: 1, 'b': 2}"), /line 1, column 11: the key is repeated/);
+  t.strictSame(typed("a: &a {x: 1}\nb: {<<: *a, <<: {y: 2}}"), { a: { x: "1" }, b: { x: "1", y: "2" } });
+});
+
+t.test("a file past its size is not parsed", async (t) => {
+  const folder = t.testdir({ fits: "[".repeat(1024), large: "[".repeat(1025) });
+  t.equal((await readUserFile(`${folder}/fits`, { platform, bytesMax: 1024 })).length, 1024);
+  const tooLarge = { failure: { code: "tooLarge" } };
+  for (const file of [`${folder}/large`, "/dev/zero"])
+    await t.rejects(readUserFile(file, { platform, bytesMax: 1024 }), { ...tooLarge, message: "larger than 1 KiB" });
+  t.throws(() => parseYaml("[".repeat(4 * 2 ** 20 + 1), "f"), { ...tooLarge, message: "larger than 4 MiB" });
+});
+
+t.test("the search for a repeated key reads each key a fixed number of times", async (t) => {
+  const document = parseDocument(Array.from({ length: 100 }, (_, key) => `k${key}: 1\n`).join(""));
+  let readCount = 0;
+  visit(document, {
+    Scalar(_key, node) {
+      const { value } = node;
+      Object.defineProperty(node, "value", { get: () => ((readCount += 1), value) });
+    },
+  });
+  t.equal(findRepeatedKey(document), undefined);
+  t.ok(readCount <= 300, `${readCount} reads`);
 });

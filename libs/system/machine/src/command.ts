@@ -79,6 +79,27 @@ export async function runCommand(
   return result.stdout;
 }
 
+/**
+ * For a program that prints something whatever the state is. A security module can discard a program's output while it
+ * exits with 0, and that must not pass for an empty list.
+ * @throws CommandError as `runCommand`, and if there is no output
+ */
+export async function readCommand(
+  file: string,
+  args: readonly string[],
+  options: WithPlatform & CommandOptions,
+): Promise<string> {
+  return outputOf([file, ...args].join(" "), await tryCommand(file, args, options));
+}
+
+/** @throws as `readCommand` */
+export function outputOf(command: string, result: CommandResult): string {
+  if (result.exitCode !== 0) throw new CommandError(command, result);
+  if (result.stdout.trim() !== "") return result.stdout;
+  const cause = "it printed nothing; look for a denial by AppArmor or SELinux in `journalctl -k`";
+  throw new CommandError(command, { ...result, stderr: `${result.stderr}${cause}` });
+}
+
 /** PATH with the sbin folders, which some shells leave out. */
 export function commandPath({ platform }: WithPlatform): string {
   return `${platform.process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;

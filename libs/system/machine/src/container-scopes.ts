@@ -6,10 +6,14 @@ import { keepFile, removeKeptFile } from "./kept-file.ts";
 
 /** For the service that this process belongs to, if any. It applies to containers that start later, until the next boot. */
 export async function stopScopesAfterOwnService(platform: Platform): Promise<void> {
-  const cgroups = await platform.files.readFile("/proc/self/cgroup", "utf8");
-  const [, service] = /^\d+:(?:name=systemd)?:.*\/([^/\n]+\.service)$/m.exec(cgroups) ?? [];
+  const service = await enclosingService(platform);
   if (service === undefined) return;
   for (const file of hostNames.scopeDropIns) await keepFile(platform, file, `[Unit]\nBefore=${service}\n`);
+}
+
+export async function enclosingService({ files }: Platform): Promise<string | undefined> {
+  const cgroups = await files.readFile("/proc/self/cgroup", "utf8").catch(() => "");
+  return /^\d+:(?:name=systemd)?:.*\/([^/\n]+\.service)$/m.exec(cgroups)?.[1];
 }
 
 export async function removeScopeOrder(platform: Platform): Promise<void> {

@@ -55,6 +55,12 @@ export const hostInventory = {
     repair: { instead: "the pod's `restartPolicy` decides" },
     removal: "down",
   },
+  liveRestore: {
+    kind: "file",
+    what: `with Docker and a unit of \`triarch service install\`, the key \`"live-restore": true\` in ${code(names.dockerConfig)}, unless you have set that key`,
+    repair: "kubelet",
+    removal: "down",
+  },
   cniList: {
     kind: "file",
     what: `${code(names.cniList)} in a CRI runtime's CNI folder, such as \`/etc/cni/net.d\``,

@@ -18,6 +18,7 @@ export const hostNames = {
   scopeDropIns: ["docker", "cri-containerd", "crio"].map(
     (prefix) => `/run/systemd/system/${prefix}-.scope.d/triarch.conf`,
   ),
+  dockerConfig: "/etc/docker/daemon.json",
   unitScripts: "/run/triarch-units",
   units: "/etc/systemd/system",
   unitCache: "/var/cache/triarch",

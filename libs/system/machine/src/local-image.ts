@@ -8,7 +8,7 @@ import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type Docker from "dockerode";
 import { systemPlatform } from "@triarch/platform";
-import { runCommand } from "./command.ts";
+import { readCommand, runCommand } from "./command.ts";
 import { findStaticBusybox } from "./system-files.ts";
 
 /** The image of the example, and of sandboxes on Docker. */
@@ -130,7 +130,7 @@ async function writeFileTree(root: string, busybox: string): Promise<void> {
   }
   await copyFile(busybox, join(root, "bin/busybox"));
   await chmod(join(root, "bin/busybox"), 0o755);
-  for (const applet of (await runCommand(busybox, ["--list"], { platform: systemPlatform })).split("\n")) {
+  for (const applet of (await readCommand(busybox, ["--list"], { platform: systemPlatform })).split("\n")) {
     if (applet !== "" && applet !== "busybox") await symlink("busybox", join(root, "bin", applet));
   }
 }

@@ -1,5 +1,6 @@
 // Mounts in the current mount namespace.
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { runCommand, tryCommand } from "./command.ts";
 
@@ -12,6 +13,8 @@ interface TableEntry extends MountEntry {
   readonly id: string;
   /** The device's number, followed by the mounted directory of its file system. */
   readonly source: string;
+  /** All that the kernel says about the mount. */
+  readonly line: string;
 }
 
 const detachPatienceMs = 5_000;
@@ -143,7 +146,7 @@ export async function removeMountedTree(directory: string, { platform }: WithPla
   await platform.files.rm(directory, { recursive: true, force: true });
 }
 
-async function mountTable(platform: Platform): Promise<TableEntry[]> {
+export async function mountTable(platform: Platform): Promise<TableEntry[]> {
   const table = (await platform.files.readFile("/proc/self/mountinfo", "utf8").catch(ignoreMissing)) ?? "";
   return table
     .split("\n")
@@ -154,7 +157,7 @@ async function mountTable(platform: Platform): Promise<TableEntry[]> {
         fields.slice(6, fields.indexOf("-", 6)).some((field) => field.startsWith(tag));
       const propagation = has("shared:") ? "shared" : has("master:") ? "slave" : "private";
       const source = `${fields[2]}${unescapePath(fields[3] ?? "")}`;
-      return { id: fields[0] ?? "", path: unescapePath(fields[4] ?? ""), propagation, source };
+      return { id: fields[0] ?? "", path: unescapePath(fields[4] ?? ""), propagation, source, line };
     });
 }
 
@@ -165,8 +168,4 @@ function isWithin(path: string, directory: string): boolean {
 /** The kernel writes space, tab, newline and backslash as octal escapes. */
 function unescapePath(path: string): string {
   return path.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -1,7 +1,7 @@
 // The one reader of iproute2 and nft. It requests JSON, because their text changes between versions. Fields have the
 // names that the programs print.
 import type { Platform } from "@triarch/platform";
-import { CommandError, tryCommand, type CommandResult } from "./command.ts";
+import { outputOf, tryCommand, type CommandResult } from "./command.ts";
 
 /** Exit code 127 means that the program is not installed. */
 export type RunProgram = (program: string, args: readonly string[]) => Promise<CommandResult>;
@@ -96,7 +96,7 @@ export function networkReader(platform: Platform): NetworkReader {
   return new NetworkReader((program, args) => tryCommand(program, args, { platform }));
 }
 
-/** Each method throws CommandError if its program is missing or fails, and SyntaxError if that prints no JSON. */
+/** Each method throws CommandError if its program is missing, fails or prints nothing, and SyntaxError if that is no JSON. */
 export class NetworkReader {
   readonly #run: RunProgram;
 
@@ -105,8 +105,8 @@ export class NetworkReader {
   }
 
   /** The rows of `ip -json ARGS`. */
-  async ip<Row>(...args: readonly string[]): Promise<readonly Row[]> {
-    return (await this.#read<Row[]>("ip", ["-json", ...args])) ?? [];
+  ip<Row>(...args: readonly string[]): Promise<readonly Row[]> {
+    return this.#read<Row[]>("ip", ["-json", ...args]);
   }
 
   async links(...selector: readonly string[]): Promise<readonly IpLink[]> {
@@ -150,7 +150,7 @@ export class NetworkReader {
   /** The remote ends of a tunnel. */
   async forwardingEntries(device: string): Promise<readonly { mac: string; dst: string }[]> {
     const rows = await this.#read<{ mac: string; dst?: string }[]>("bridge", ["-json", "fdb", "show", "dev", device]);
-    return (rows ?? []).flatMap(({ mac, dst }) => (dst === undefined ? [] : [{ mac, dst }]));
+    return rows.flatMap(({ mac, dst }) => (dst === undefined ? [] : [{ mac, dst }]));
   }
 
   async nftChains(): Promise<readonly NftChain[]> {
@@ -169,12 +169,10 @@ export class NetworkReader {
   }
 
   async #listNft(...args: readonly string[]): Promise<readonly NftObject[]> {
-    return (await this.#read<{ nftables: NftObject[] }>("nft", ["--json", "list", ...args]))?.nftables ?? [];
+    return (await this.#read<{ nftables: NftObject[] }>("nft", ["--json", "list", ...args])).nftables;
   }
 
-  async #read<Output>(program: string, args: readonly string[]): Promise<Output | undefined> {
-    const result = await this.#run(program, args);
-    if (result.exitCode !== 0) throw new CommandError([program, ...args].join(" "), result);
-    return result.stdout.trim() === "" ? undefined : (JSON.parse(result.stdout) as Output);
+  async #read<Output>(program: string, args: readonly string[]): Promise<Output> {
+    return JSON.parse(outputOf([program, ...args].join(" "), await this.#run(program, args))) as Output;
   }
 }

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } f
 import { join } from "node:path";
 import t, { type Test } from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { copyOf, liveFolderOf, LiveFiles, removeLiveFiles, WriteBehind } from "../src/internal.ts";
+import { copyOf, liveFolderOf, LiveFiles, removeLiveFiles, WriteBehind } from "../src/index.ts";
 
 const skip = process.platform !== "linux" && "needs Linux";
 

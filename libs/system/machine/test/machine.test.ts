@@ -10,7 +10,7 @@ import {
   missingPackages,
   removeStalePidFile,
   runCommand,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 t.test("a failing command reports its exit code and output", async (t) => {

@@ -6,7 +6,7 @@ import { Readable } from "node:stream";
 import type Docker from "dockerode";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { findStaticBusybox, loadDockerImages, PodCgroups, runCommand, withBusyboxArchive } from "../src/internal.ts";
+import { findStaticBusybox, loadDockerImages, PodCgroups, runCommand, withBusyboxArchive } from "../src/index.ts";
 
 const limits = { cpuShares: 1024, cpuQuotaMicros: 25_500, memoryLimitBytes: 64 << 20 };
 const read = (root: string, ...files: string[]) => Promise.all(files.map((file) => readFile(join(root, file), "utf8")));
@@ -122,12 +122,13 @@ t.test(
     const script = `
     import { existsSync } from "node:fs";
     import { bindMount, runCommand, unmountBelow } from ${JSON.stringify(join(import.meta.dirname, "../src/index.ts"))};
-    const sh = (text) => runCommand("sh", ["-ec", text]);
+    import { systemPlatform as platform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
+    const sh = (text) => runCommand("sh", ["-ec", text], { platform });
     await sh("mount -t tmpfs t top; mount --make-shared top; mkdir -p top/source/disk top/pod/new top/pod/old");
-    await bindMount("top/source", "top/pod/new");
+    await bindMount("top/source", "top/pod/new", { platform });
     await sh("mount --bind top/source top/pod/old; mount -t tmpfs t top/source/disk; touch top/source/disk/data");
     console.log(existsSync("top/pod/new/disk/data"));
-    await unmountBelow("top/pod");
+    await unmountBelow("top/pod", { platform });
     console.log(existsSync("top/source/disk/data"), existsSync("top/pod/new/disk"));`;
     const args = ["--mount", process.execPath, "--input-type=module", "--eval", script];
     t.equal(await runCommand("unshare", args, { cwd: t.testdir({ top: {} }), platform }), "true\ntrue false\n");
@@ -137,14 +138,15 @@ t.test(
 t.test("only an unused bind of a directory onto itself is removed", { skip: !mayMount && "needs root" }, async (t) => {
   const script = `
     import * as machine from ${JSON.stringify(join(import.meta.dirname, "../src/index.ts"))};
-    await machine.runCommand("mkdir", ["-p", "unused", "used/volume", "disk", "moved", "elsewhere"]);
-    for (const name of ["unused", "used"]) await machine.makeSharedMount(name);
-    for (const name of ["used/volume", "disk"]) await machine.mountTmpfs(name, ["size=1m"]);
-    await machine.bindMount("elsewhere", "moved");
-    for (const name of ["unused", "disk"]) await machine.runCommand("mount", ["--bind", name, name]);
+    import { systemPlatform as platform } from ${JSON.stringify(import.meta.resolve("@triarch/platform"))};
+    await machine.runCommand("mkdir", ["-p", "unused", "used/volume", "disk", "moved", "elsewhere"], { platform });
+    for (const name of ["unused", "used"]) await machine.makeSharedMount(name, { platform });
+    for (const name of ["used/volume", "disk"]) await machine.mountTmpfs(name, ["size=1m"], { platform });
+    await machine.bindMount("elsewhere", "moved", { platform });
+    for (const name of ["unused", "disk"]) await machine.runCommand("mount", ["--bind", name, name], { platform });
     for (const name of ["unused", "used", "disk", "moved", "missing"]) {
-      await machine.removeSelfBind(name);
-      if (await machine.isMountPoint(name)) console.log(name);
+      await machine.removeSelfBind(name, { platform });
+      if (await machine.isMountPoint(name, { platform })) console.log(name);
     }`;
   const args = ["--mount", process.execPath, "--input-type=module", "--eval", script];
   t.equal(await runCommand("unshare", args, { cwd: t.testdir(), platform }), "used\ndisk\nmoved\n");

@@ -4,8 +4,8 @@ import { appendFile, chmod, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { waitFor } from "@triarch/time";
-import { watchShutdown } from "../src/internal.ts";
+import { waitFor } from "@triarch/test-support";
+import { watchShutdown } from "../src/index.ts";
 
 const programs = {
   busctl: `[ $1 = monitor ] && exec tail -s 0.05 -f signals; printf '{"data":%s}' "$(cat "$6")"`,

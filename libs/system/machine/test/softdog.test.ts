@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import t from "tap";
 import { systemPlatform, type Platform } from "@triarch/platform";
-import { loadSoftdog, watchdogAttributes } from "../src/internal.ts";
+import { loadSoftdog, watchdogAttributes } from "../src/index.ts";
 
 /** A machine with a hardware watchdog, whose `modprobe` changes only this sysfs. */
 function machineOf({ timeout = "", isInUse = false, hasModule = true }) {

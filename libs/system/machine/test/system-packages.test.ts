@@ -11,7 +11,7 @@ import {
   installPackages,
   startDockerEngine,
   workerPackages,
-} from "@triarch/machine/internal";
+} from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 /** Puts scripts first on PATH. @returns their folder, and a function that lists their calls */

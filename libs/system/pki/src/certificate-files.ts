@@ -75,7 +75,7 @@ export async function ensureCa(
   if (existing !== undefined) {
     if (!isMatchingPair(existing)) {
       throw new Error(
-        `${paths.certificateFile} and ${paths.keyFile} are damaged or do not match; restore them from another master or a backup`,
+        `${paths.certificateFile} and ${paths.keyFile} are damaged or do not match; restore them from another server or a backup`,
       );
     }
     const isDated =

@@ -33,7 +33,7 @@ export function revokedFileBeside(caFile: string): string {
 }
 
 /** A certificate that was obtained with another one has that one's serial number as an OU, and is revoked with it. */
-export function isRevokedBy(revoked: ReadonlySet<string>, certificate: Partial<ClientCertificate>): boolean {
+function isRevokedBy(revoked: ReadonlySet<string>, certificate: Partial<ClientCertificate>): boolean {
   if (revoked.size === 0) return false;
   const { serialNumber = "", organizationalUnits = [] } = certificate;
   return revoked.has(serialNumber) || organizationalUnits.some((unit) => revoked.has(unit));

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import t, { type Test } from "tap";
-import { ClientGuard, createCa, dayMs, hasExpired, issueCertificate } from "@triarch/pki/internal";
+import { ClientGuard, createCa, dayMs, hasExpired, issueCertificate } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 
 const nowMs = Date.now();

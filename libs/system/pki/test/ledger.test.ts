@@ -11,7 +11,7 @@ import {
   successorOf,
   usableKubeconfigs,
   type LedgerEntry,
-} from "../src/internal.ts";
+} from "../src/index.ts";
 
 const entry = (id: string, rest: Partial<LedgerEntry> = {}): LedgerEntry => ({
   id,

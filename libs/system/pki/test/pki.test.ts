@@ -13,7 +13,7 @@ import {
   issueCertificate,
   keyPairPaths,
   readKeyPair,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const nowMs = Date.now();

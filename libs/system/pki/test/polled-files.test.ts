@@ -2,7 +2,7 @@ import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { readPolledFile } from "../src/internal.ts";
+import { readPolledFile } from "../src/index.ts";
 
 t.test("a file is read again only if it is new or has changed", async (t) => {
   let nowMs = Date.now();

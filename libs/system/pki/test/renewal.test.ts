@@ -22,7 +22,7 @@ import {
   signCsr,
   watchKeyPair,
   writeKeyPair,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const nowMs = Date.UTC(2026, 0, 1);

@@ -5,7 +5,7 @@ export type { DispatcherOptions, Network } from "./network.ts";
 export type { EthernetFrame, Packets } from "./packets.ts";
 export { perPlatform, runIfThread, systemPlatform } from "./platform.ts";
 export type { Abortable, Platform, WithPlatform } from "./platform.ts";
+export { pollUntil } from "./poll-until.ts";
 export type { CurrentProcess, OperatingSystem, Programs, Thread, ThreadPort, Threads } from "./processes.ts";
 export type { Random } from "./random.ts";
 export type { PlatformTimer, PlatformTimers, SleepOptions } from "./timers.ts";
-export * from "./compat/adapters.ts";

@@ -3,8 +3,9 @@ import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import t from "tap";
-import { hasCommand } from "@triarch/machine/internal";
+import { hasCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
+import { jsonEntry, tarStream } from "../src/archive/write.ts";
 import type { Credentials } from "../src/file/registries.ts";
 import { decompressed, imageArchive, imageNamesIn, RegistrySession, resolveImage } from "../src/index.ts";
 import { architecture, FakeRegistry } from "./support/fake-registry.ts";
@@ -104,4 +105,9 @@ t.test("archives are read in each compression, and only whole", async (t) => {
     t.same(await namesIn(archive), ["app:1"], name);
     await t.rejects(namesIn(archive.subarray(0, Math.floor(archive.length / 3))), `a part of ${name}`);
   }
+});
+
+t.test("an archive's oversized manifest is named", async (t) => {
+  const archive = tarStream([jsonEntry("manifest.json", ["x".repeat(16 * 2 ** 20)])]);
+  await t.rejects(imageNamesIn(archive, signal), /its manifest\.json is larger than 16 MiB/);
 });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import t from "tap";
-import { ConfigFileError } from "@triarch/config-file/internal";
-import { createCa } from "@triarch/pki/internal";
+import { ConfigFileError, readUserFile } from "@triarch/config-file";
+import { createCa } from "@triarch/pki";
 import { systemPlatform } from "@triarch/platform";
 import { parseRegistries } from "../src/file/parse.ts";
 import { packRegistries, planPull, unpackRegistries } from "../src/index.ts";
@@ -13,7 +13,7 @@ const [pair, other] = [await newPair(), await newPair()];
 const files: Record<string, string> = { both: pair.keyPem + pair.certificatePem, otherKey: other.keyPem };
 const parse = (text: string) =>
   parseRegistries(Buffer.from(text), "registries.yaml", async (path) => {
-    if (files[path] === undefined) throw Object.assign(new Error(), { code: "ENOENT" });
+    if (files[path] === undefined) return readUserFile(path, { platform: systemPlatform });
     return Buffer.from(files[path]);
   });
 const sample = `
@@ -129,4 +129,23 @@ t.test("each source has the credentials of its own host, and the image's registr
     return areOwn && plan.endsWithRuntime !== (plan.sources.at(-1)?.host === wanted);
   });
   await t.resolves(fc.assert(property, runs));
+});
+
+t.test("keys and passwords as people write them", async (t) => {
+  const passwordOf = async (key: string, password: string) =>
+    planPull(
+      await parse(`configs:\n  "${key}":\n    auth:\n      password: ${password}\n      username: me\n`),
+      "nginx",
+    )?.sources[0]?.auth?.password;
+  for (const key of ["https://index.docker.io/v2", "https://index.docker.io/v1/", "registry-1.docker.io/v2/"])
+    t.equal(await passwordOf(key, "!Secret1"), "!Secret1", key);
+  for (const password of ["#Secret1", "null"])
+    await t.rejects(passwordOf("docker.io", password), /is empty; put it in quotes/);
+});
+
+t.test("the work for a file is bounded", async (t) => {
+  const large = Buffer.from("[".repeat(256 * 1024 + 1));
+  await t.rejects(packRegistries(systemPlatform, "r.yaml", large), /r\.yaml: is larger than 256 KiB/);
+  const rewrite = Object.fromEntries(Array.from({ length: 20 }, (_, key) => [`${key}(abcdefghi){1000}`, "x"]));
+  await t.rejects(parse(JSON.stringify({ mirrors: { "*": { endpoint: ["a.test"], rewrite } } })), /too large together/);
 });

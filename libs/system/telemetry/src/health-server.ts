@@ -1,6 +1,6 @@
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { limitConnections } from "@triarch/listener/internal";
+import { limitConnections } from "@triarch/net";
 import type { Registry } from "prom-client";
 import type { WithPlatform } from "@triarch/platform";
 

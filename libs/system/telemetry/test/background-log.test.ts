@@ -1,6 +1,6 @@
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { BackgroundLog } from "../src/internal.ts";
+import { BackgroundLog } from "../src/index.ts";
 
 /** Each outcome is the most bytes that a write takes, the code of its error, or a promise that it waits for. */
 function logWith(outcomes: (number | string | Promise<void>)[]) {

@@ -1,6 +1,6 @@
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { createLogger } from "../src/internal.ts";
+import { createLogger } from "../src/index.ts";
 
 /** Each outcome is the most bytes that a write takes, or the code of its error. */
 function loggerWith(outcomes: (number | string)[]) {

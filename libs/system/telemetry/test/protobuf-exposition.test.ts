@@ -1,7 +1,7 @@
 // The protobuf format of a registry, decoded with the fields of Prometheus' metrics.proto.
 import t from "tap";
 import { assertDefined } from "@triarch/base";
-import { Buckets, Counter, familyText, Gauge, Histogram, NativeBuckets, Registry } from "@triarch/telemetry/internal";
+import { Buckets, Counter, familyText, Gauge, Histogram, NativeBuckets, Registry } from "@triarch/telemetry";
 
 /** By field number: its name, its type, and whether it is repeated. */
 interface Fields {

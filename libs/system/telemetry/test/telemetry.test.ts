@@ -1,7 +1,7 @@
 import { connect } from "node:net";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
-import { Counter, createLogger, createRegistry, parseLogLevels, startHealthServer } from "@triarch/telemetry/internal";
+import { Counter, createLogger, createRegistry, parseLogLevels, startHealthServer } from "@triarch/telemetry";
 
 t.test("one JSON line per event, with the component's own level", async (t) => {
   const lines: string[] = [];

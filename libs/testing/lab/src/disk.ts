@@ -4,9 +4,9 @@ import { randomBytes } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { assert } from "@triarch/base";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
-import type { Attachment } from "./networks.ts";
+import type { Identity } from "./machine.ts";
 import type { Router } from "./router.ts";
 
 export const home = "/root";
@@ -25,13 +25,6 @@ const maskedUnits = [
   "systemd-binfmt.service",
   "systemd-modules-load.service",
 ];
-
-export interface Identity {
-  readonly name: string;
-  readonly attachment: Attachment;
-  /** Unique in the lab, even if a name or an address is used again. */
-  readonly number: number;
-}
 
 export class Disk {
   readonly folder: string;

@@ -1,9 +1,12 @@
-export { cacheFolder, debianRoot, type RootRequest } from "./debian-root.ts";
+export { cacheFolder, debianRoot } from "./debian-root.ts";
 export { home, type Disk } from "./disk.ts";
 export { hostPackages, imageWith, type Firewall, type Runtime, type Software } from "./images.ts";
-export { Lab, needsLab, type LabOptions, type Location, type MachineShape } from "./lab.ts";
-export type { LabMachine } from "./machine.ts";
+export type { Lab } from "./lab.ts";
+export { LightLab } from "./light-lab.ts";
+export type { LightMachine } from "./light-machine.ts";
+export type { Machine } from "./machine.ts";
 export { MemoryLimit, needsMemoryLimit } from "./memory-limit.ts";
-export { gateway, privateRange, publicGateway, type Network } from "./networks.ts";
-export type { Nat, SiteShape } from "./site-plan.ts";
-export type { Site, SiteLink, SiteTopology } from "./sites.ts";
+export { privateRange, publicGateway } from "./networks.ts";
+export type { LabSite, SiteTopology } from "./sites.ts";
+export { needsLab, SystemdLab, type LabOptions, type Location, type MachineShape } from "./systemd-lab.ts";
+export type { SystemdMachine } from "./systemd-machine.ts";

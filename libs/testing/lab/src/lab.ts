@@ -1,147 +1,30 @@
-// A router and its machines. Nothing connects them to the outer machine's network, and they end with this process.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp } from "node:fs/promises";
-import { basename, join } from "node:path";
-import { assert, assertDefined } from "@triarch/base";
-import { hasCommand } from "@triarch/machine/internal";
-import { systemPlatform as platform } from "@triarch/platform";
-import { Cgroup, ownCgroupFolder } from "./cgroup.ts";
-import { Disk } from "./disk.ts";
-import { imageWith, type Software } from "./images.ts";
-import { LabMachine } from "./machine.ts";
-import { attachmentTo, routerScript, type Attachment, type Network } from "./networks.ts";
-import { Router } from "./router.ts";
-import { scriptFile } from "./scripts.ts";
-import { internetScript } from "./site-plan.ts";
-import { startSites, type Site, type SiteTopology } from "./sites.ts";
+// A router and its machines. Nothing connects them to the outer machine's network.
+// `LightLab` and `SystemdLab` are the back ends, and differ in what a machine is.
+import { assertDefined } from "@triarch/base";
+import type { Machine } from "./machine.ts";
+import type { NetworkNamespace } from "./namespace.ts";
 
-export type LabOptions = ({ readonly network?: Network } | ({ readonly network: "sites" } & SiteTopology)) & {
-  /** This process reaches the machines itself. It must have a new network namespace. */
-  readonly isRouter?: boolean;
-};
-
-/** An address in `privateRange`, or on the network `sites`, the site that assigns one. */
-export type Location = { readonly address: string } | { readonly site: string };
-
-export interface MachineShape extends Software {
-  readonly name: string;
-  /** `disk.stall` also covers the root file system. */
-  readonly canStall?: boolean;
-  /** Runs before the first boot. */
-  readonly prepare?: (disk: Disk) => Promise<void>;
-}
-
-/** The tunnel of the network `vpn` has to pass, as its installer would arrange. */
-const tunnelRules = {
-  none: "",
-  ufw: "ufw allow 4789/udp",
-  firewalld: "firewall-cmd --add-port=4789/udp; firewall-cmd --runtime-to-permanent",
-};
-
-/** @returns false, or the reason why a test with a lab is skipped */
-export async function needsLab(): Promise<string | false> {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) return "the lab needs root on Linux";
-  if (ownCgroupFolder() === undefined) return "the lab needs a writable cgroup2 mount";
-  for (const program of ["mmdebstrap", "rsync", "ip", "nft", "dpkg-deb"])
-    if (!(await hasCommand(program, { platform }))) return `the lab needs ${program}`;
-  return false;
-}
-
-interface LabParts {
-  readonly router: Router;
-  readonly network: Network | "sites";
-  readonly sites: ReadonlyMap<string, Site>;
-  readonly folder: string;
-  readonly cgroup: Cgroup;
-  readonly destroy: () => Promise<void>;
-}
-
-export class Lab implements AsyncDisposable {
-  readonly router: Router;
+export abstract class Lab<Shape, M extends Machine = Machine> implements AsyncDisposable {
+  abstract readonly router: NetworkNamespace;
   /** For the test's own files too. It is removed with the lab. */
-  readonly folder: string;
+  abstract readonly folder: string;
+  readonly machines: M[] = [];
+
+  /** @returns it when it is plugged in and runs commands */
+  abstract addMachine(shape: Shape): Promise<M>;
+
   /** It may be repeated. */
-  readonly destroy: () => Promise<void>;
-  readonly machines: LabMachine[] = [];
-  readonly #cgroup: Cgroup;
-  readonly #network: Network | "sites";
-  readonly #sites: ReadonlyMap<string, Site>;
-  #count = 0;
+  abstract destroy(): Promise<void>;
 
-  private constructor({ router, network, sites, folder, cgroup, destroy }: LabParts) {
-    this.#network = network;
-    this.#sites = sites;
-    this.router = router;
-    this.folder = folder;
-    this.#cgroup = cgroup;
-    this.destroy = destroy;
-  }
-
-  static async create(options: LabOptions = {}): Promise<Lab> {
-    const { network = "subnet", isRouter = false } = options;
-    // /tmp may be in memory.
-    const folder = await mkdtemp("/var/tmp/triarch-lab-");
-    const cgroup = new Cgroup(assertDefined(ownCgroupFolder(), "cgroup2 is mounted")).child(basename(folder));
-    await cgroup.create();
-    const destroy = startCleaner(cgroup, folder);
-    try {
-      const script = network === "sites" ? internetScript : routerScript(network);
-      const router = await Router.start(cgroup.child("router"), { script, isHere: isRouter });
-      const topology = options.network === "sites" ? options : { sites: [] };
-      const sites = await startSites(topology, { internet: router, cgroup });
-      return new Lab({ router, network, sites, folder, cgroup, destroy });
-    } catch (error) {
-      await destroy();
-      throw error;
-    }
-  }
-
-  site(name: string): Site {
-    return assertDefined(this.#sites.get(name), `a site is named ${name}`);
-  }
-
-  /** @returns it when it has booted */
-  async addMachine(shape: MachineShape & Location): Promise<LabMachine> {
-    const { name, canStall, prepare, ...software } = shape;
-    const { router } = this;
-    const number = ++this.#count;
-    const identity = { name, number, attachment: this.#attach(shape, number) };
-    const id = `${identity.number}-${name}`;
-    const disk = new Disk(router, { folder: join(this.folder, id), image: await imageWith(software) });
-    if (canStall === true) await disk.makeStallable();
-    await disk.format(identity);
-    await prepare?.(disk);
-    const machine = new LabMachine(identity, { router, disk, cgroup: this.#cgroup.child(id) });
-    this.machines.push(machine);
-    await machine.powerOn();
-    if (this.#network === "vpn") await machine.run(tunnelRules[software.firewall ?? "none"]);
-    return machine;
+  /** The latest of that name. */
+  machine(name: string): M {
+    return assertDefined(
+      this.machines.findLast((machine) => machine.name === name),
+      `a machine is named ${name}`,
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.destroy();
   }
-
-  #attach(location: Location, machineNumber: number): Attachment {
-    if ("site" in location) return this.site(location.site).attach();
-    const network = this.#network;
-    assert(network !== "sites", "a machine on the network `sites` names its site");
-    return attachmentTo(this.router, { network, address: location.address, machineNumber });
-  }
-}
-
-/** It has its own session and environment, so that it outlives whatever kills the test. @returns what sets it off */
-function startCleaner(cgroup: Cgroup, folder: string): () => Promise<void> {
-  const cleaner = spawn(scriptFile("clean-up"), [cgroup.folder, folder], {
-    detached: true,
-    stdio: ["pipe", "ignore", "ignore"],
-    env: { PATH: process.env["PATH"] },
-  });
-  const ended = once(cleaner, "exit");
-  return async () => {
-    cleaner.stdin.end();
-    await ended;
-    assert(cleaner.exitCode === 0, `${cgroup.folder} and ${folder} are removed`);
-  };
 }

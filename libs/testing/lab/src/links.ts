@@ -1,6 +1,5 @@
 // The cables between one machine and its router.
-import type { Identity } from "./disk.ts";
-import { macAddressOf } from "./networks.ts";
+import { macAddressOf, type Attachment } from "./networks.ts";
 
 interface Cable {
   /** The machine's interface. */
@@ -11,16 +10,18 @@ interface Cable {
 }
 
 export class Links {
-  readonly #identity: Identity;
+  readonly #attachment: Attachment;
+  readonly #machineNumber: number;
 
-  constructor(identity: Identity) {
-    this.#identity = identity;
+  constructor(attachment: Attachment, machineNumber: number) {
+    this.#attachment = attachment;
+    this.#machineNumber = machineNumber;
   }
 
-  /** In the network namespace of that process. They have a carrier, and reach nothing yet. */
-  create(pid: string): Promise<void> {
+  /** They have a carrier, and reach nothing yet. @param namespace the machine's, by its name or by a process id */
+  create(namespace: string): Promise<void> {
     return this.#each(({ link, port }) => {
-      const peer = `name ${link} address ${macAddressOf(this.#identity.number, link)} netns ${pid}`;
+      const peer = `name ${link} address ${macAddressOf(this.#machineNumber, link)} netns ${namespace}`;
       return `ip link add name ${port} up type veth peer ${peer}`;
     });
   }
@@ -31,7 +32,7 @@ export class Links {
   }
 
   connect(): Promise<void> {
-    const { portScript } = this.#identity.attachment;
+    const { portScript } = this.#attachment;
     return this.#each(
       ({ port, bridge }) => `ip link set dev ${port} master ${bridge} up
         ${portScript({ port, bridge })}`,
@@ -44,9 +45,9 @@ export class Links {
   }
 
   async #each(commandOf: (cable: Cable) => string): Promise<void> {
-    const { router, bridges } = this.#identity.attachment;
+    const { router, bridges } = this.#attachment;
     const commands = Object.entries(bridges).map(([link, bridge]) =>
-      commandOf({ link, bridge, port: `m${this.#identity.number}-${link}` }),
+      commandOf({ link, bridge, port: `m${this.#machineNumber}-${link}` }),
     );
     await router.run(commands.join("\n"));
   }

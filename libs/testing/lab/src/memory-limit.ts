@@ -5,7 +5,7 @@ import { glob, mkdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertDefined } from "@triarch/base";
-import type { LabMachine } from "./machine.ts";
+import type { SystemdMachine } from "./systemd-machine.ts";
 
 /** What a unit's first process has allocated before it is moved stays uncounted. Its children inherit the cgroup. */
 const adoptEveryMs = 200;
@@ -34,7 +34,7 @@ export class MemoryLimit {
   }
 
   /** Call it before the units start. @param options.units a glob of their names */
-  static async of(machine: LabMachine, options: { units: string; limitBytes: number }): Promise<MemoryLimit> {
+  static async of(machine: SystemdMachine, options: { units: string; limitBytes: number }): Promise<MemoryLimit> {
     const parent = assertDefined(ownMemoryCgroup(), "the memory controller is of version 1");
     const folder = join(parent, `triarch-lab-${process.pid}-${machine.name}`);
     await mkdir(folder);

@@ -1,15 +1,12 @@
-// The network and mount namespaces between a lab's machines, which an idle process holds.
+// The network and mount namespaces between a systemd lab's machines, which an idle process holds.
 import { spawn } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { assert } from "@triarch/base";
-import { runCommand } from "@triarch/machine/internal";
-import { systemPlatform as platform } from "@triarch/platform";
 import type { Cgroup } from "./cgroup.ts";
 import { firstLineOf } from "./first-line.ts";
+import { runScript, type NetworkNamespace } from "./namespace.ts";
 
-const scriptTimeoutMs = 300_000;
-
-export class Router {
+export class Router implements NetworkNamespace {
   /** Of the idle process. */
   readonly pid: string;
   readonly #cgroup: Cgroup;
@@ -28,7 +25,7 @@ export class Router {
     return new Router(cgroup, await firstLineOf(spawn("env", command), "the router"));
   }
 
-  /** The command prefix that runs a program of the outer machine here, such as a server for the machines. It ends with the lab. */
+  /** The program ends with the lab. */
   get enter(): string[] {
     return [...this.#cgroup.enter, "nsenter", `--target=${this.pid}`, "--net"];
   }
@@ -38,12 +35,8 @@ export class Router {
     return [...this.enter, "--mount"];
   }
 
-  /** @param args are `$1` and so on. @returns its standard output */
   run(script: string, ...args: string[]): Promise<string> {
-    return runCommand("env", [...this.enterMounts, "sh", "-ec", script, "sh", ...args], {
-      timeoutMs: scriptTimeoutMs,
-      platform,
-    });
+    return runScript(this.enterMounts, script, args);
   }
 
   /** A path of the outer machine, with the lab's mounts. */

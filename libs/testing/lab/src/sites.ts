@@ -36,7 +36,7 @@ export interface SiteTopology {
 const firstTable = 1_000;
 const tunQueuePackets = 10_000;
 
-export class Site {
+export class LabSite {
   /** A program that runs here has `address`, and the site's distance from the others. */
   readonly router: Router;
   readonly #plan: SitePlan;
@@ -95,14 +95,14 @@ export class Site {
 export async function startSites(
   { sites: shapes, links = [] }: SiteTopology,
   { internet, cgroup }: { readonly internet: Router; readonly cgroup: Cgroup },
-): Promise<Map<string, Site>> {
+): Promise<Map<string, LabSite>> {
   const plans = planSites(shapes);
-  const sites = new Map<string, Site>();
+  const sites = new Map<string, LabSite>();
   for (const plan of plans) {
     const router = await Router.start(cgroup.child(plan.uplink), { script: "true", isHere: false });
     await internet.run(uplinkScript(plan, router.pid));
     await router.run(siteScript(plan));
-    sites.set(plan.name, new Site(plan, { router, internet }));
+    sites.set(plan.name, new LabSite(plan, { router, internet }));
   }
   const planOf = (name: string): SitePlan =>
     assertDefined(

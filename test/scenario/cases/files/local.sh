@@ -10,7 +10,7 @@ kill-supervisor() {
   kill -9 $pid && tail --pid=$pid -f /dev/null
 }
 
-# rejection PATH [CURL FLAGS] prints the code, reason and message of the Status that the first master responds with.
+# rejection PATH [CURL FLAGS] prints the code, reason and message of the Status that the first server responds with.
 # PATH is below the default namespace. The client has the certificate $AS, or none if that is empty.
 rejection() {
   local pair=${AS-data/pki/admin}

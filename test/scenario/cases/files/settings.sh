@@ -9,9 +9,9 @@ encryption-file() {
   }]}' "$@"
 }
 
-# What this host's supervisor reports: master-pid, own-settings FILTER
+# What this host's supervisor reports: server-pid, own-settings FILTER
 call-supervisor() { curl -fsS --unix-socket data/run/supervisor.sock "http://supervisor/$1" "${@:2}"; }
-master-pid() { call-supervisor status | jq -e '.[] | select(.name == "apiserver") | .pid'; }
+server-pid() { call-supervisor status | jq -e '.[] | select(.name == "apiserver") | .pid'; }
 own-settings() { call-supervisor hosts --json {} | jq -r ".[0].settings | $1"; }
 
 # Appends to /shared/trials while this host has new settings on trial, until /shared/done exists.

@@ -2,10 +2,10 @@
 //
 // I1. A record is on disk before its driver is called to prepare it, and until the driver has unprepared it.
 // I2. A record has at least one pod. Its last pod leaves together with it.
-import { serialQueue } from "@triarch/base";
-import { writePrivateFile } from "@triarch/pki/internal";
+import { ignoreMissing, serialQueue } from "@triarch/base";
+import { writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { PreparedDevice } from "./driver-api.ts";
 import type { ClaimName } from "./driver-plugin.ts";
 
@@ -40,9 +40,7 @@ export class ClaimRecords {
   /** A damaged file is set aside. @throws Error if the file cannot be read, or is of a later release */
   async load(logger: Pick<Logger, "warn">): Promise<void> {
     const { files } = this.#platform;
-    const text = await files.readFile(this.#file, "utf8").catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-    });
+    const text = await files.readFile(this.#file, "utf8").catch(ignoreMissing);
     if (text === undefined) return;
     const stored = parse(text);
     if (stored?.formatVersion !== undefined && stored.formatVersion !== formatVersion)

@@ -1,5 +1,6 @@
 // The services of a DRA driver's kubelet plugin. The versions of each have the same messages.
-import { field, message, method, type Value } from "@triarch/local-grpc";
+import { method } from "@triarch/grpc";
+import { field, message, type Value } from "@triarch/protobuf";
 
 const { integer, list, nested, string, strings } = field;
 

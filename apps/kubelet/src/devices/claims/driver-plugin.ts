@@ -1,8 +1,8 @@
 // One registered instance of a DRA driver. It stays connected, so that its exit is noticed although its socket remains.
 import { backoffDelayMs, type Clock, messageOf } from "@triarch/base";
-import { GrpcClient } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
+import { socketClient, type GrpcClient } from "@triarch/grpc";
 import { ConfigError } from "../../containers/config-source.ts";
 import type { PluginEndpoint } from "../../volumes/csi/driver-registry.ts";
 import { DeviceHealth } from "./device-health.ts";
@@ -50,7 +50,7 @@ export class DriverPlugin {
     this.driver = name;
     this.health = new DeviceHealth(options, options.healthChanged);
     this.#options = options;
-    this.#client = new GrpcClient(socketPath);
+    this.#client = socketClient(socketPath);
     this.#methods = claimMethods(version);
     void this.#stayConnected();
     const healthVersion = healthVersions.find((known) => versions.includes(`${known}.DRAResourceHealth`));

@@ -1,7 +1,7 @@
 // Reads the claims of a pod from the API. A hollow node does only this for them.
 import type { Pod, ResourceV1ResourceClaim } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { claimsOf, requireReserved } from "./pod-claims.ts";
 
 /** Each claim once. @throws Error unless all are allocated, and reserved for the pod */

@@ -2,8 +2,8 @@
 // prepared. A driver that returns publishes them again. The delay lets a driver restart without that.
 import type { ResourceSlice } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock, messageOf, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { Logger } from "@triarch/telemetry";
 import { orUndefined } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 

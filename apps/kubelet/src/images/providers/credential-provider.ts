@@ -1,6 +1,6 @@
 // A kubelet credential provider: a program that gives the passwords of a registry, and the cache of its responses.
 import type { Pod } from "@triarch/apimachinery";
-import type { Clock } from "@triarch/base";
+import { BoundedMap, type Clock } from "@triarch/base";
 import type { RegistryCredentials } from "@triarch/cri";
 import type { Platform } from "@triarch/platform";
 import { matchesImage, repositoryName } from "../pull-credentials.ts";
@@ -30,7 +30,7 @@ export class CredentialProvider {
   readonly #platform: Platform;
   readonly #config: ProviderConfig;
   readonly #parts: ProviderParts;
-  readonly #cache = new Map<string, { readonly response: PluginResponse; readonly expiresAtMs: number }>();
+  readonly #cache: BoundedMap<string, { readonly response: PluginResponse; readonly expiresAtMs: number }>;
   /** Equal requests share a run. A pod pulls one image at a time, so the node's pods bound this. */
   readonly #inFlight = new Map<string, Promise<PluginResponse>>();
 
@@ -38,6 +38,7 @@ export class CredentialProvider {
     this.#platform = platform;
     this.#config = config;
     this.#parts = parts;
+    this.#cache = new BoundedMap(parts.cachedMax ?? defaultCachedMax);
   }
 
   get name(): string {
@@ -78,7 +79,7 @@ export class CredentialProvider {
 
   async #run(repository: string, identity: PodIdentity): Promise<PluginResponse> {
     const { apiVersion, tokenAttributes, defaultCacheDuration } = this.#config;
-    const { clock, timeoutMs = defaultTimeoutMs, cachedMax = defaultCachedMax } = this.#parts;
+    const { clock, timeoutMs = defaultTimeoutMs } = this.#parts;
     const request = { apiVersion, kind: "CredentialProviderRequest", image: repository, ...identity.fields };
     const response = parseResponse(await runPlugin(this.#platform, this.#config, { request, timeoutMs }), apiVersion);
     const returnsToken = response.auth.some(([, { password }]) => password === identity.fields.serviceAccountToken);
@@ -88,7 +89,6 @@ export class CredentialProvider {
     if (cacheMs === 0) return response;
     const key = cacheKey(response.cacheKeyType, repository, identity);
     this.#cache.set(key, { response, expiresAtMs: clock.monotonicMs() + cacheMs });
-    if (this.#cache.size > cachedMax) this.#cache.delete(this.#cache.keys().next().value ?? "");
     return response;
   }
 }

@@ -1,7 +1,7 @@
 // The service account that a provider with `tokenAttributes` is given, and the pods that may share its response.
 import { hash } from "node:crypto";
 import type { Pod, ServiceAccount } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import type { ProviderConfig } from "./provider-config.ts";
 

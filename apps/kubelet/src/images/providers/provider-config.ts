@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { join, resolve } from "node:path";
 import * as z from "zod/mini";
-import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file/internal";
+import { ConfigFileError, readYamlFile, validate } from "@triarch/config-file";
 import type { Platform } from "@triarch/platform";
 import { cacheDurationMs } from "./plugin-response.ts";
 

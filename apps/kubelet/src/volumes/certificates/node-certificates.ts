@@ -1,9 +1,9 @@
 // The trust bundles and certificates of a node's projected volumes. A pod without such a source costs nothing here.
 import type { ClusterTrustBundleProjection, Pod } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
-import { createStubRequest, type StubRequest } from "@triarch/pki/internal";
+import { createStubRequest, type StubRequest } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import { Gauge, type Registry } from "@triarch/telemetry/internal";
+import { Gauge, type Registry } from "@triarch/telemetry";
 import { ConfigError } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import type { NodeDirectories } from "../node-directories.ts";

@@ -1,16 +1,9 @@
 // Obtains and renews the certificates of one pod's `podCertificate` sources. Each round reads the responses to the pod's
 // pending requests and sends those that are due. The pod's requests are watched only while one is pending.
-import {
-  base64Text,
-  type Node,
-  type Pod,
-  type PodCertificateProjection,
-  type PodCertificateRequest,
-  type ServiceAccount,
-} from "@triarch/apimachinery";
+import type { Node, Pod, PodCertificateProjection, PodCertificateRequest, ServiceAccount } from "@triarch/apimachinery";
 import { type Clock, messageOf, type Rng, type Timer, type Timers } from "@triarch/base";
-import { type EventRecorder, type KubeClient, resourceRefs } from "@triarch/client/internal";
-import type { StubRequest } from "@triarch/pki/internal";
+import { type EventRecorder, type KubeClient, resourceRefs } from "@triarch/client";
+import type { StubRequest } from "@triarch/pki";
 import { ConfigError, orUndefined } from "../../containers/config-source.ts";
 import { podReference } from "../../model/pod-containers.ts";
 import { SerialTask } from "../../model/serial-task.ts";
@@ -181,7 +174,7 @@ export class PodIssuer {
         serviceAccountUID: account.metadata?.uid ?? "",
         nodeName,
         nodeUID: nodeObject().metadata?.uid ?? "",
-        stubPKCS10Request: base64Text(requestDer),
+        stubPKCS10Request: requestDer.toBase64(),
         ...(maxExpirationSeconds !== undefined && { maxExpirationSeconds }),
         ...(userAnnotations !== undefined && { unverifiedUserAnnotations: userAnnotations }),
       },

@@ -6,7 +6,7 @@ import {
   encodePem,
   labelSelectorMatcher,
 } from "@triarch/apimachinery";
-import { type KubeClient, resourceRefs } from "@triarch/client/internal";
+import { type KubeClient, resourceRefs } from "@triarch/client";
 import { ConfigError, orUndefined } from "../../containers/config-source.ts";
 
 /** The field selector of the bundles that a source can include. */

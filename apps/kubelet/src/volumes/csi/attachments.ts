@@ -11,7 +11,7 @@ import {
   type VolumeAttachment,
 } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { ConfigError, orUndefined } from "../../containers/config-source.ts";
 import { AttachLimitError } from "../attach-limit.ts";

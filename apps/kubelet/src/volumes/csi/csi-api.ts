@@ -1,5 +1,6 @@
 // The node service of CSI 1.x, and the kubelet's plugin registration API.
-import { field, message, method, type Init } from "@triarch/local-grpc";
+import { method } from "@triarch/grpc";
+import { field, message, type Init } from "@triarch/protobuf";
 
 const { boolean, integer, list, nested, string, stringMap, strings } = field;
 

@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { CSIDriver, CSINode, CSINodeDriver, Node } from "@triarch/apimachinery";
 import { serialQueue, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import type { Value } from "@triarch/local-grpc";
-import type { Logger } from "@triarch/telemetry/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { Logger } from "@triarch/telemetry";
+import type { Value } from "@triarch/protobuf";
 import { ConfigError, orUndefined } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 import { nodeApi } from "./csi-api.ts";

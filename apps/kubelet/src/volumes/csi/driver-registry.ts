@@ -4,9 +4,10 @@ import type { FSWatcher } from "node:fs";
 import { join } from "node:path";
 import { dns1123Subdomain } from "@triarch/apimachinery";
 import { backoffDelayMs, type Clock, messageOf, type Timers } from "@triarch/base";
-import { GrpcClient, type Value } from "@triarch/local-grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
+import type { Value } from "@triarch/protobuf";
+import { socketClient } from "@triarch/grpc";
 import { ConfigError } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 import type { PluginDirectory } from "../plugin-directory.ts";
@@ -164,7 +165,7 @@ export class DriverRegistry {
 
   async #register(path: string): Promise<Registration> {
     const { pluginDirectory, install } = this.#options;
-    const client = new GrpcClient(path);
+    const client = socketClient(path);
     const options = { timeoutMs: registrarTimeoutMs };
     try {
       const info = await client.call(registrationApi.getInfo, {}, options);

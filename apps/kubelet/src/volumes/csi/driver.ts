@@ -1,5 +1,5 @@
 // The node service of one registered CSI driver.
-import { GrpcClient, grpcCodeName, grpcCodes, LocalGrpcError, type Method } from "@triarch/local-grpc";
+import { grpcCodeName, grpcCodes, GrpcError, type Method, socketClient, type GrpcClient } from "@triarch/grpc";
 import type { CallObserver } from "../volume-metrics.ts";
 import { nodeApi, nodeCapabilities } from "./csi-api.ts";
 
@@ -9,7 +9,7 @@ export type DriverCapabilities = { readonly [Name in keyof typeof nodeCapabiliti
 const callTimeoutMs = 120_000;
 /** After these the driver may still be carrying out the call. */
 const uncertainCodes: readonly number[] = [
-  grpcCodes.canceled,
+  grpcCodes.cancelled,
   grpcCodes.deadlineExceeded,
   grpcCodes.resourceExhausted,
   grpcCodes.aborted,
@@ -23,11 +23,11 @@ export class Driver {
 
   constructor(name: string, socketPath: string, timeCall: CallObserver) {
     this.name = name;
-    this.#client = new GrpcClient(socketPath);
+    this.#client = socketClient(socketPath);
     this.#timeCall = timeCall;
   }
 
-  /** A call is never cancelled, so that a later one cannot overtake it. @throws LocalGrpcError */
+  /** A call is never cancelled, so that a later one cannot overtake it. @throws GrpcError */
   async call<Request, RequestInit, Response, ResponseInit>(
     method: Method<Request, RequestInit, Response, ResponseInit>,
     request: NoInfer<RequestInit>,
@@ -38,10 +38,10 @@ export class Driver {
       finish(grpcCodeName(grpcCodes.ok));
       return response;
     } catch (cause) {
-      const { code = grpcCodes.unknown, message = String(cause) } = cause instanceof LocalGrpcError ? cause : {};
+      const { code = grpcCodes.unknown, message = String(cause) } = cause instanceof GrpcError ? cause : {};
       finish(grpcCodeName(code));
       const subject = `${method.path.split("/").at(-1)} of ${this.name}`;
-      throw new LocalGrpcError(code, `${subject}: rpc error: code = ${grpcCodeName(code)} desc = ${message}`, {
+      throw new GrpcError(code, `${subject}: rpc error: code = ${grpcCodeName(code)} desc = ${message}`, {
         cause,
       });
     }
@@ -67,5 +67,5 @@ export class Driver {
 
 /** Whether the driver has rejected a call and is no longer working on it. */
 export function isFinalError(error: unknown): boolean {
-  return error instanceof LocalGrpcError && !uncertainCodes.includes(error.code);
+  return error instanceof GrpcError && !uncertainCodes.includes(error.code);
 }

@@ -9,10 +9,9 @@ import {
   type PersistentVolumeClaimStatus,
 } from "@triarch/apimachinery";
 import { type Clock, messageOf, nextBackoffMs, type Timers } from "@triarch/base";
-import { resourceRefs, type EventRecorder, type KubeClient } from "@triarch/client/internal";
-import type { Informer } from "@triarch/informer/internal";
-import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
-import type { Logger } from "@triarch/telemetry/internal";
+import { type EventRecorder, type Informer, type KubeClient, resourceRefs } from "@triarch/client";
+import { grpcCodes, hasGrpcCode } from "@triarch/grpc";
+import type { Logger } from "@triarch/telemetry";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import { SerialTask } from "../../model/serial-task.ts";
 import { secretsOf } from "./credentials.ts";
@@ -132,11 +131,13 @@ export class Expander {
   }
 
   /** A driver without node expansion leaves nothing to do. */
-  async #expand(publication: Publication, volume: PersistentVolume, size: string): Promise<void> {
-    const { drivers, source } = this.#options;
+  async #expand(publication: Publication, { metadata }: PersistentVolume, size: string): Promise<void> {
+    const { client, drivers, source } = this.#options;
     const driver = drivers.require(publication.driver);
     const capabilities = await driver.capabilities();
     if (!capabilities.expand) return;
+    // The cache has no mount options.
+    const volume = await client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name: metadata?.name ?? "" });
     await driver.call(nodeApi.expand, {
       volumeId: publication.volumeHandle,
       volumePath: publication.targetPath,

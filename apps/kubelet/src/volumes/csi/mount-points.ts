@@ -1,6 +1,6 @@
 // Creates and removes the directories around a driver's mount points. No call here can delete a file of a volume.
 import { basename, dirname } from "node:path";
-import { isMountPoint } from "@triarch/machine/internal";
+import { isMountPoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 /** Directories that several volumes share. */

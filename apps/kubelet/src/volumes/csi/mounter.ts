@@ -6,10 +6,10 @@
 import { dirname } from "node:path";
 import { uniqueVolumeName, type CSIDriver, type CSIDriverSpec, type VolumeAttachment } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
+import { resourceRefs } from "@triarch/client";
+import { grpcCodes, hasGrpcCode } from "@triarch/grpc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { ConfigError, orUndefined, type ConfigSource } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import type { PluginDirectory } from "../plugin-directory.ts";

@@ -1,7 +1,7 @@
 // Repeats the release of volumes that are unpublished, but that their driver failed to unstage. As in Kubernetes, their
 // pods do not wait for that. The records stay, so the volumes stay attached, and a later kubelet continues.
 import type { Timers } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { SerialTask } from "../../model/serial-task.ts";
 import type { Publication } from "./publications.ts";
 

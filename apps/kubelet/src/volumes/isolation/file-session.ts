@@ -1,7 +1,7 @@
 // One series of file calls and commands on a path that may hang. It is given up when a single step takes too long.
 import type { ChildProcess, SpawnOptions } from "node:child_process";
 import { serialQueue, type Timer, type Timers } from "@triarch/base";
-import { runCommand } from "@triarch/machine/internal";
+import { runCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { helperFiles } from "./helper-files.ts";
 import type { HelperLease, HelperPool } from "./helper-pool.ts";

@@ -1,5 +1,5 @@
 // The paths on which a call has not returned. Further calls fail at once, so the pods that wait cost no more threads.
-import { backoffDelayMs, type Clock } from "@triarch/base";
+import { backoffDelayMs, BoundedMap, type Clock } from "@triarch/base";
 
 /** A call can hang for ever on a file system that has been replaced, so the path is tried again at doubling intervals. */
 const retry = { firstMs: 60_000, maxMs: 3_600_000 };
@@ -26,7 +26,7 @@ export class HungPaths {
   /** At most one entry for each call in flight. */
   readonly #hangs = new Map<string, Hang>();
   /** The patience for attempts whose last call returned late. */
-  readonly #slow = new Map<string, number>();
+  readonly #slow = new BoundedMap<string, number>(slowPathsMax);
 
   /** @param mountIdOf must neither touch the path nor reject */
   constructor(clock: Clock, mountIdOf: (path: string) => Promise<string | undefined>) {
@@ -63,8 +63,6 @@ export class HungPaths {
       hang.calls -= 1;
       if (hang.calls === 0 && this.#hangs.get(path) === hang) this.#hangs.delete(path);
       this.#slow.set(keyOf(attempt), Math.min(slowPatienceMaxMs, 2 * (this.#clock.monotonicMs() - beganAtMs)));
-      const [oldest = ""] = this.#slow.keys();
-      if (this.#slow.size > slowPathsMax) this.#slow.delete(oldest);
     };
   }
 

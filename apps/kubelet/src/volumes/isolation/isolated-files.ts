@@ -5,7 +5,7 @@
 // 2. Work counts as in flight until its last step has returned, however long ago its caller has left.
 // 3. A namespace gets no more once it has as much in flight as is free, so it can take at most half of what others leave.
 import type { Clock, Timers } from "@triarch/base";
-import { mountIdByName } from "@triarch/machine/internal";
+import { mountIdByName } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { FileSession } from "./file-session.ts";

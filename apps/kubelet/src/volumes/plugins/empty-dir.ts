@@ -1,5 +1,5 @@
 import { amounts, claimNameOf, type Pod } from "@triarch/apimachinery";
-import { mountHugePages, mountTmpfs } from "@triarch/machine/internal";
+import { mountHugePages, mountTmpfs } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { NodeFacts } from "../../containers/downward-api.ts";
 import { isHugePageMedium, mediumPageBytes } from "../../containers/huge-pages.ts";

@@ -1,4 +1,4 @@
-import { removeMountedTree } from "@triarch/machine/internal";
+import { removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { uidOf } from "../../model/pod-containers.ts";
 import { isListed } from "../existence.ts";

@@ -3,8 +3,8 @@
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { NFSVolumeSource } from "@triarch/apimachinery";
-import { isFileName } from "@triarch/base";
-import { hasCommand, isMountPoint, runCommand, unmountBelow } from "@triarch/machine/internal";
+import { ignoreMissing, isFileName } from "@triarch/base";
+import { hasCommand, isMountPoint, runCommand, unmountBelow } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
 import { uidOf } from "../../model/pod-containers.ts";
@@ -41,9 +41,7 @@ export function nfsPlugin(platform: Platform, directories: NodeDirectories, help
     async tearDown(podUid) {
       if (!isFileName(podUid)) return false;
       const folder = directories.nfs(podUid);
-      const names = await platform.files.readdir(folder).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== "ENOENT") throw error;
-      });
+      const names = await platform.files.readdir(folder).catch(ignoreMissing);
       if (names === undefined) return false;
       await unmountBelow(folder, { platform });
       for (const name of names) await platform.files.rmdir(join(folder, name));

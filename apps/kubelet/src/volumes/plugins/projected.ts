@@ -1,6 +1,6 @@
 // Volumes that are made of API objects: configMap, secret, downwardAPI and projected.
 import type { Volume } from "@triarch/apimachinery";
-import { removeMountedTree } from "@triarch/machine/internal";
+import { removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import type { NodeFacts } from "../../containers/downward-api.ts";

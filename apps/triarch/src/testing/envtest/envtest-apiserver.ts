@@ -1,5 +1,5 @@
 // The `kube-apiserver` that envtest starts.
-import { KubeFlags } from "@triarch/kube-apiserver/internal";
+import { KubeFlags } from "@triarch/kube-apiserver";
 import { startControlPlane } from "../control-plane.ts";
 import { type AssetProgram, runAssetProgram, whenAborted } from "./asset-program.ts";
 import { leaseStore } from "./store-lease.ts";

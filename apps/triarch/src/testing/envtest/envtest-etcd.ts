@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeFlags } from "@triarch/kube-apiserver/internal";
+import { KubeFlags } from "@triarch/kube-apiserver";
 import { type AssetProgram, runAssetProgram, whenAborted } from "./asset-program.ts";
 import { leaseHeader, leasePath, leaseTakenCode } from "./store-lease.ts";
 

@@ -1,7 +1,7 @@
 // Carries out the schedule of faults, and reports each one.
 import { setTimeout as delay } from "node:timers/promises";
-import { assertDefined } from "@triarch/base";
-import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver/internal";
+import { assertDefined, BoundedMap } from "@triarch/base";
+import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver";
 import type { FaultSettings } from "../features.ts";
 import type { FaultKind, InjectedFault } from "../index.ts";
 import { intervalMs, type TimedFaultKind, writeFault } from "./fault-schedule.ts";
@@ -20,7 +20,7 @@ export class FaultInjector implements Disposable {
   readonly #settings: FaultSettings;
   readonly #onFault: (fault: InjectedFault) => void;
   readonly #onFailure: (error: Error) => void;
-  readonly #writeCounts = new Map<string, number>();
+  readonly #writeCounts = new BoundedMap<string, number>(countersMax);
   readonly #stopped = new AbortController();
   #servers: ServerGroup | undefined;
 
@@ -40,7 +40,6 @@ export class FaultInjector implements Disposable {
     const subject = `${write.verb} ${write.resource}`;
     const ordinal = (this.#writeCounts.get(subject) ?? 0) + 1;
     this.#writeCounts.set(subject, ordinal);
-    if (this.#writeCounts.size > countersMax) this.#writeCounts.delete(this.#writeCounts.keys().next().value ?? "");
     const fault = writeFault(this.#settings, write, ordinal);
     if (fault === undefined) return undefined;
     const [kind, effect] = writeFaults[fault];

@@ -3,7 +3,7 @@
 // Writes are numbered per verb and resource, so the fault of "the third create of configmaps" does not depend on how
 // that write interleaves with others. Failovers and expired watches have times, counted from the first write.
 import { hash } from "node:crypto";
-import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver/internal";
+import type { FaultableWrite, WriteFault } from "@triarch/kube-apiserver";
 import type { FaultSettings } from "../features.ts";
 
 export type TimedFaultKind = "failover" | "expired-watch";

@@ -1,11 +1,11 @@
 // The messages between a `ServerGroup` and its server processes.
-import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver/internal";
+import type { FaultableWrite, ServerOptions, WriteFault } from "@triarch/kube-apiserver";
 import type { ServerSource } from "../server-source.ts";
 
 export interface StartOrder {
   readonly kind: "start";
   readonly source: ServerSource;
-  readonly overrides: Partial<MasterOptions>;
+  readonly overrides: Partial<ServerOptions>;
 }
 
 export type ServerOrder =

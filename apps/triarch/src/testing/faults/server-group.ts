@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { FaultableWrite, MasterOptions, WriteFault } from "@triarch/kube-apiserver/internal";
+import type { FaultableWrite, ServerOptions, WriteFault } from "@triarch/kube-apiserver";
 import { loopback, type PortBlock } from "../port-block.ts";
 import type { ServerSource } from "../server-source.ts";
 import type { ServerOrder, ServerReport } from "./protocol.ts";
@@ -17,7 +17,7 @@ const waitTimeoutMs = 90_000;
 
 export interface ServerGroupOptions {
   readonly source: ServerSource;
-  readonly overrides: Partial<MasterOptions>;
+  readonly overrides: Partial<ServerOptions>;
   readonly dataDir: string;
   readonly ports: PortBlock;
   readonly faultOf: (write: FaultableWrite) => WriteFault | undefined;
@@ -139,7 +139,7 @@ export class ServerGroup implements AsyncDisposable {
     if (child?.kill("SIGKILL") === true) await once(child, "exit");
   }
 
-  #overridesOf({ name, apiPort, peerPort }: Server): Partial<MasterOptions> {
+  #overridesOf({ name, apiPort, peerPort }: Server): Partial<ServerOptions> {
     return {
       ...this.#options.overrides,
       name,

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { startApiServer } from "@triarch/apiserver";
 import { messageOf } from "@triarch/base";
-import type { FaultSource, RunningMaster, WriteFault } from "@triarch/kube-apiserver/internal";
+import type { FaultSource, RunningApiServer, WriteFault } from "@triarch/kube-apiserver";
 import { optionsOf } from "../server-source.ts";
 import type { ServerOrder, ServerReport, StartOrder } from "./protocol.ts";
 
@@ -52,14 +52,14 @@ function obey(order: ServerOrder): void {
 }
 
 async function serve({ source, overrides }: StartOrder): Promise<never> {
-  const master = await startApiServer({ ...(await optionsOf(source)), ...overrides, test: { faults } });
-  throw await Promise.race([master.failed, reportRoles(master)]);
+  const server = await startApiServer({ ...(await optionsOf(source)), ...overrides, test: { faults } });
+  throw await Promise.race([server.failed, reportRoles(server)]);
 }
 
-async function reportRoles(master: RunningMaster): Promise<never> {
+async function reportRoles(server: RunningApiServer): Promise<never> {
   let reported: boolean | undefined;
   for (;;) {
-    const isLeader = await master.isLeader();
+    const isLeader = await server.isLeader();
     if (isLeader !== reported) report({ kind: "role", isLeader });
     reported = isLeader;
     await delay(rolePollMs);

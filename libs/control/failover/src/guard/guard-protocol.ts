@@ -69,7 +69,7 @@ export class GuardProtocol {
 
   constructor(start: GuardStart) {
     const { permit, bootId, newId, nowMs } = start;
-    // A guard of 0.4.0 has not kept the memory up to date.
+    // Without the renewal, as in the file that 0.4.0 left, nothing shows that the memory is up to date.
     const memory = permit?.renewal === undefined ? undefined : start.memory;
     this.#start = start;
     this.#nowMs = nowMs;
@@ -227,7 +227,7 @@ export class GuardProtocol {
     const { witness, request, sentAtMs } = call;
     if (response.liveIds !== undefined) this.#ledger.prune(witness.node, response.liveIds, sentAtMs);
     if (request.kind === "visit") this.#survey.visited(call, response);
-    if (request.kind !== "release") return;
+    if (request.kind !== "release" || response.run === undefined) return;
     if (response.run !== witness.run) this.#holder.bond.runsEnded([witness]);
     else if (response.isReleased === true) this.#holder.bond.released(witness, request.ids);
     else if (response.isDeferred === true) this.#holder.bond.deferred(witness, request.ids, sentAtMs);
@@ -240,7 +240,6 @@ export class GuardProtocol {
     if (request.kind === "visit") this.#survey.visitedBy(caller, nowMs);
     if (request.kind === "stopped") ledger.keepTokens(caller, request.tokens, nowMs);
     if (request.kind === "release" && request.run === ledger.run) {
-      if (request.ids.length === 0) ledger.endRun();
       const releases = request.ids.map((id) => [caller, id] as const);
       ledger.add(releases, nowMs);
     }

@@ -1,5 +1,6 @@
 // A guard as a witness: the commitments of other nodes that it has released, and the tokens that it passes on.
 // Within a run the list of releases is complete. Whatever could make it incomplete ends the run.
+import { BoundedMap } from "@triarch/base";
 import type { Release } from "../guard-record.ts";
 import type { GuardMemory } from "./guard-memory.ts";
 
@@ -14,7 +15,9 @@ export class Ledger {
   #run: string;
   /** With the time at which this guard learnt of each. */
   #entries: readonly { readonly release: Release; readonly atMs: number }[] = [];
-  readonly #tokens = new Map<string, { readonly tokens: readonly string[]; readonly atMs: number }>();
+  readonly #tokens = new BoundedMap<string, { readonly tokens: readonly string[]; readonly atMs: number }>(
+    tokenSendersMax,
+  );
 
   constructor(memory: GuardMemory | undefined, newId: () => string) {
     this.#newId = newId;
@@ -51,10 +54,7 @@ export class Ledger {
   }
 
   keepTokens(node: string, tokens: readonly string[], atMs: number): void {
-    this.#tokens.delete(node);
-    this.#tokens.set(node, { tokens, atMs });
-    const [oldest = ""] = this.#tokens.keys();
-    if (this.#tokens.size > tokenSendersMax) this.#tokens.delete(oldest);
+    this.#tokens.setNewest(node, { tokens, atMs });
   }
 
   tokens(nowMs: number): readonly string[] {

@@ -2,9 +2,8 @@
 import type { Witness } from "../roster.ts";
 
 export type GuardRequest =
-  /** "visit": the caller knocks at this guard's port, and reports on it. "hello": it does not, as in 0.4.0. */
+  /** "visit": the caller knocks at this guard's port, and reports on it. "hello": it does not. */
   | { readonly kind: "visit" | "hello" }
-  /** Without ids, as from 0.4.0, the witness ends the run. */
   | { readonly kind: "release"; readonly run: string; readonly ids: readonly string[] }
   /** The caller has stopped the pods of these commitments, and will never renew them. */
   | { readonly kind: "stopped"; readonly tokens: readonly string[] }
@@ -13,7 +12,7 @@ export type GuardRequest =
 
 export interface GuardResponse {
   readonly node: string;
-  /** A guard of 0.4.0 that is stopping has none. */
+  /** A response without it releases nothing. */
   readonly run?: string | undefined;
   readonly isReleased?: boolean | undefined;
   /** The release is not on its disk yet. It will not testify for one lease, even if it reboots. */

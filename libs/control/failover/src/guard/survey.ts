@@ -1,5 +1,6 @@
 // What a guard knows of its neighbours: the next few in the order of their runs. It knocks at
 // their ports often, which is cheap, and visits them over TLS now and then, and while one does not respond.
+import { BoundedMap } from "@triarch/base";
 import type { PortState } from "../guard-record.ts";
 import type { Witness } from "../roster.ts";
 import { ringAfter } from "./call-pacer.ts";
@@ -32,7 +33,7 @@ export class Survey {
   readonly #patienceMs: number;
   #neighbours = new Map<string, Neighbour>();
   /** By node: the time of its last visit, and of its farewell. */
-  readonly #callers = new Map<string, number>();
+  readonly #callers = new BoundedMap<string, number>(callersMax);
   readonly #farewells = new Map<string, number>();
 
   constructor(patienceMs: number) {
@@ -78,10 +79,7 @@ export class Survey {
   }
 
   visitedBy(node: string, nowMs: number): void {
-    this.#callers.delete(node);
-    this.#callers.set(node, nowMs);
-    const [oldest = ""] = this.#callers.keys();
-    if (this.#callers.size > callersMax) this.#callers.delete(oldest);
+    this.#callers.setNewest(node, nowMs);
   }
 
   leftBy(node: string, nowMs: number): void {

@@ -1,5 +1,5 @@
 // A kubelet's report of what it runs and wants to start, and the API server's decisions on it.
-import { type Lease, type Node, type PersistentVolume, type Pod } from "@triarch/apimachinery";
+import { isReady, type Lease, type Node, type PersistentVolume, type Pod } from "@triarch/apimachinery";
 import { isCleared } from "../gate-conditions.ts";
 import { claimsOf, exclusiveClaims, isFencedInPlace, mayRunTwice, mobilityOf } from "../pod-mobility.ts";
 import { anyMachineOf, isOfNode, podKeyOf, type HeldPod, type HolderRecord, type PodName } from "./record.ts";
@@ -82,8 +82,7 @@ export function mayShare(
   if (facts.pod?.metadata?.uid !== rival.pod.uid || facts.pod.metadata.deletionTimestamp !== undefined) return false;
   if (claimsOf(pod).some((claim) => rival.pod.claims.includes(claim) && allowsOnePod(volumeOf(claim)))) return false;
   if (isListed || isCleared(pod)) return true;
-  const isReady = facts.node?.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True");
-  return isReady === true && revisionOf(facts.heartbeat) > revisionOf(pod);
+  return isReady(facts.node ?? {}) && revisionOf(facts.heartbeat) > revisionOf(pod);
 }
 
 export function allowsOnePod(volume: PersistentVolume | undefined): boolean {

@@ -41,7 +41,7 @@ export function* jobNotices({ spec, status = {} }: Job): Generator<Notice> {
   yield { reason: "WaitingForController", message, afterMs: patienceMs.response };
 }
 
-export function* statefulSetNotices({ spec, status }: StatefulSet): Generator<Notice> {
+export function* statefulSetNotices({ spec, status }: Partial<StatefulSet>): Generator<Notice> {
   const { replicas = 0, readyReplicas = 0, currentRevision, updateRevision, updatedReplicas = 0 } = status ?? {};
   const isUpdating =
     spec?.updateStrategy?.type !== "OnDelete" && (currentRevision !== updateRevision || updatedReplicas < replicas);

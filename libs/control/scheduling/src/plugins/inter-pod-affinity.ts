@@ -13,11 +13,12 @@ const repelled = unschedulable("node(s) didn't satisfy existing pods anti-affini
 export const interPodFilter: FilterPlugin = (cycle) => {
   const { shape, cache } = cycle;
   const affinity = shape.terms.filter(({ kind }) => kind === "affinity");
-  const wanted = affinity.map((term) => countMatching(cache, affinity, term.topologyKey));
+  const topologyKeys = new Set(affinity.map(({ topologyKey }) => topologyKey));
+  const wanted = [...topologyKeys].map((topologyKey) => countMatching(cache, affinity, topologyKey));
   const avoided = shape.terms
     .filter(({ kind }) => kind === "antiAffinity")
     .map((term) => countMatching(cache, [term], term.topologyKey));
-  const repelling = existingTerms(cycle, ["antiAffinity"]).map((term) => countCarrying(cache, term));
+  const repelling = existingTerms(cycle, ["antiAffinity"]).map((term) => cache.index.carriers(term, cache.nodes));
   if (wanted.length + avoided.length + repelling.length === 0) return undefined;
   const matchesItself = affinity.every((term) => term.matches(shape, cache.namespaceLabels));
   // The first pod of a group with affinity to itself may go to any node that has the topology labels.
@@ -41,7 +42,7 @@ export const interPodScores: ScorePlugin = (cycle, nodes) => {
     ...preferred.map((term) => ({ weight: term.weight, counter: countMatching(cache, [term], term.topologyKey) })),
     ...existingTerms(cycle, ["affinity", "preferred"]).map((term) => ({
       weight: term.kind === "affinity" ? args.hardPodAffinityWeight : term.weight,
-      counter: countCarrying(cache, term),
+      counter: cache.index.carriers(term, cache.nodes),
     })),
   ].filter(({ counter }) => counter.total > 0);
   if (weighted.length === 0) return undefined;
@@ -72,14 +73,5 @@ function countMatching(cache: ClusterCache, terms: readonly AffinityTerm[], topo
     key: `matching ${topologyKey} ${terms.map(({ key }) => key).join()}`,
     topologyKey,
     occurrences: (shape) => Number(terms.every((term) => term.matches(shape, cache.namespaceLabels))),
-  });
-}
-
-/** Counts the pods that have the term in their spec. */
-function countCarrying(cache: ClusterCache, { key, topologyKey }: AffinityTerm): DomainCounter {
-  return cache.counter({
-    key,
-    topologyKey,
-    occurrences: (shape) => shape.terms.filter((term) => term.key === key).length,
   });
 }

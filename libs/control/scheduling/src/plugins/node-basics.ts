@@ -2,7 +2,7 @@
 import { heldNamespaceLabel, heldNamespaceMessage, tolerates } from "@triarch/apimachinery";
 import { type FilterPlugin, normalized, type ScorePlugin, unresolvable, unschedulable } from "../framework.ts";
 import type { NodeState } from "../state/node-state.ts";
-import type { HostPort, PodShape } from "../state/pod-shape.ts";
+import type { PodShape } from "../state/pod-shape.ts";
 
 const cordonTaint = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" };
 const cordoned = unresolvable("node(s) were unschedulable");
@@ -56,17 +56,8 @@ export const taintScores: ScorePlugin = ({ shape }, nodes) => {
 /** Rejects nodes on which one of the pod's host ports is in use. */
 export const portFilter: FilterPlugin = ({ shape: { hostPorts } }) => {
   if (hostPorts.length === 0) return undefined;
-  return (node) =>
-    hostPorts.some((wanted) => node.hostPorts.some((used) => conflicts(wanted, used))) ? portTaken : undefined;
+  return (node) => (node.hostPorts.conflictsWith(hostPorts) ? portTaken : undefined);
 };
-
-function conflicts(left: HostPort, right: HostPort): boolean {
-  return (
-    left.port === right.port &&
-    left.protocol === right.protocol &&
-    (left.ip === "" || right.ip === "" || left.ip === right.ip)
-  );
-}
 
 /** Prefers nodes that have the images. A rare image counts less, so that pods do not pile up on its few nodes. */
 export const imageScores: ScorePlugin = ({ shape, cache }, nodes) => {

@@ -1,6 +1,7 @@
 // PodTopologySpread: spreads the pods of a workload evenly over zones, hosts and other domains.
 import {
-  labelMapMatcher,
+  selectorCache,
+  type Service,
   type LabelSelector,
   labelSelectorMatcher,
   type TopologySpreadConstraint,
@@ -20,6 +21,8 @@ const builtInDefaults: readonly TopologySpreadConstraint[] = [
   { topologyKey: hostnameLabel, maxSkew: 3, whenUnsatisfiable: "ScheduleAnyway" },
   { topologyKey: zoneLabel, maxSkew: 5, whenUnsatisfiable: "ScheduleAnyway" },
 ];
+
+const selectorOfService = selectorCache(({ spec }: Service) => ({ matchLabels: spec?.selector ?? {} }));
 
 interface Constraint {
   readonly maxSkew: number;
@@ -98,8 +101,8 @@ function workloadSelector({ pod, shape, listers }: Cycle): LabelSelector | undef
   const ofOwner = owner && listers.ownerSelector(shape.namespace, owner);
   const matchLabels = { ...ofOwner?.matchLabels };
   const matchExpressions = ofOwner?.matchExpressions ?? [];
-  for (const { spec } of listers.services(shape.namespace)) {
-    if (labelMapMatcher(spec?.selector ?? {}).matches(shape.labels)) Object.assign(matchLabels, spec?.selector);
+  for (const service of listers.services(shape.namespace)) {
+    if (selectorOfService(service).matches(shape.labels)) Object.assign(matchLabels, service.spec?.selector);
   }
   return Object.keys(matchLabels).length + matchExpressions.length === 0
     ? undefined
@@ -112,7 +115,9 @@ function compile(
   requiredLabels: readonly string[],
 ): Constraint {
   const { labelSelector, matchLabelKeys = [], topologyKey } = constraint;
-  const shared = Object.fromEntries(Object.entries(shape.labels).filter(([key]) => matchLabelKeys.includes(key)));
+  const shared = Object.fromEntries(
+    matchLabelKeys.flatMap((key) => (Object.hasOwn(shape.labels, key) ? [[key, shape.labels[key] ?? ""]] : [])),
+  );
   const merged = labelSelector && { ...labelSelector, matchLabels: { ...labelSelector.matchLabels, ...shared } };
   const selector = labelSelectorMatcher(merged);
   const honorsAffinity = constraint.nodeAffinityPolicy !== "Ignore";

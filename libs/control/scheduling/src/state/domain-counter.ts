@@ -4,18 +4,22 @@ import { ownLabel } from "./labels.ts";
 import type { NodeState } from "./node-state.ts";
 import type { PodShape } from "./pod-shape.ts";
 
-export interface CounterSpec {
-  /** Equal for specs that count the same pods on the same nodes. */
-  readonly key: string;
+/** The domains in which pods are counted. */
+export interface Topology {
   readonly topologyKey: string;
-  /** How many times a pod of this shape counts; usually 0 or 1. */
-  readonly occurrences: (shape: PodShape) => number;
   /** Restricts the nodes. It may depend only on a node's name, labels and taints. */
   readonly includes?: (node: NodeState) => boolean;
 }
 
-export class DomainCounter {
-  readonly spec: CounterSpec;
+export interface CounterSpec extends Topology {
+  /** Equal for specs that count the same pods on the same nodes. */
+  readonly key: string;
+  /** How many times a pod of this shape counts; usually 0 or 1. */
+  readonly occurrences: (shape: PodShape) => number;
+}
+
+export class DomainCounter<Spec extends Topology = Topology> {
+  readonly spec: Spec;
   /** The sum over all domains. */
   total = 0;
   readonly #nodes: readonly NodeState[];
@@ -24,7 +28,7 @@ export class DomainCounter {
   #domains: number | undefined;
   #minimum: number | undefined;
 
-  constructor(spec: CounterSpec, nodes: readonly NodeState[]) {
+  constructor(spec: Spec, nodes: readonly NodeState[]) {
     this.spec = spec;
     this.#nodes = nodes;
   }

@@ -1,6 +1,7 @@
 // One node with running totals over its pods. CPU is in millicores, other resources in units.
 import { type Amounts, amounts, type Labels, type Node, type Pod, type Taint } from "@triarch/apimachinery";
-import { type HostPort, normalizedImage, type PodShape } from "./pod-shape.ts";
+import { HostPorts } from "./host-ports.ts";
+import { normalizedImage, type PodShape } from "./pod-shape.ts";
 
 /** A pod that is bound, assumed or nominated to `node`. */
 export interface PlacedPod {
@@ -37,7 +38,7 @@ export class NodeState {
   readonly pods = new Set<PlacedPod>();
   /** Preemptors that wait for their victims on this node to terminate. */
   readonly nominated = new Set<PlacedPod>();
-  readonly hostPorts: HostPort[] = [];
+  readonly hostPorts = new HostPorts();
   readonly #cpu = newUsage();
   readonly #memory = newUsage();
   readonly #resources = new Map([
@@ -83,13 +84,9 @@ export class NodeState {
   /** Adds the pod to the totals (1) or removes it (-1). */
   account(placed: PlacedPod, sign: 1 | -1): void {
     const { requests, scoringRequests, hostPorts } = placed.shape;
-    if (sign > 0) {
-      this.pods.add(placed);
-      this.hostPorts.push(...hostPorts);
-    } else {
-      this.pods.delete(placed);
-      for (const port of hostPorts) this.hostPorts.splice(this.hostPorts.indexOf(port), 1);
-    }
+    if (sign > 0) this.pods.add(placed);
+    else this.pods.delete(placed);
+    for (const port of hostPorts) this.hostPorts.add(port, sign);
     for (const [name, value] of scoringRequests) {
       const usage = this.#writable(name);
       if (Number.isSafeInteger(usage.scoringRequested)) {

@@ -15,16 +15,28 @@ interface Group {
   /** Those that occupy a node now. */
   readonly counted: Set<PlacedPod>;
   /** The counters that this shape contributes to, as of `countersVersion`. */
-  counters: readonly DomainCounter[];
+  counters: readonly DomainCounter<CounterSpec>[];
   countersVersion: number;
 }
 
+interface CarriedTerm {
+  readonly term: AffinityTerm;
+  /** How often each shape has the term. */
+  readonly groups: Map<Group, number>;
+  /** Of the pods that have the term. It lasts as long as the term, since one pod can have more than `countersMax`. */
+  counter: DomainCounter | undefined;
+}
+
 export class PodIndex {
-  /** The distinct affinity terms of all pods, with the number of shapes that carry each. */
-  readonly terms = new Map<string, { readonly term: AffinityTerm; references: number }>();
+  /** The distinct affinity terms of all pods. */
+  readonly terms = new Map<string, CarriedTerm>();
   readonly #groups = new Map<string, Group>();
-  readonly #counters = new Map<string, DomainCounter>();
+  readonly #counters = new Map<string, DomainCounter<CounterSpec>>();
   #countersVersion = 0;
+
+  get shapeCount(): number {
+    return this.#groups.size;
+  }
 
   /** Reuses the shape of an identical placed pod. */
   shapeOf(pod: Pod): PodShape {
@@ -35,7 +47,7 @@ export class PodIndex {
   retain(shape: PodShape): void {
     if (!this.#groups.has(shape.key)) {
       this.#groups.set(shape.key, { shape, references: 0, counted: new Set(), counters: [], countersVersion: -1 });
-      this.#referenceTerms(shape, 1);
+      this.#addTerms(this.#group(shape));
     }
     this.#group(shape).references += 1;
   }
@@ -45,7 +57,7 @@ export class PodIndex {
     group.references -= 1;
     if (group.references > 0) return;
     this.#groups.delete(shape.key);
-    this.#referenceTerms(shape, -1);
+    this.#removeTerms(group);
   }
 
   /** Adds a pod of a retained shape to its node and the counters (1), or removes it (-1). */
@@ -60,6 +72,18 @@ export class PodIndex {
       group.countersVersion = this.#countersVersion;
     }
     for (const counter of group.counters) counter.add(node, sign * counter.spec.occurrences(shape));
+    for (const { key } of shape.terms) this.terms.get(key)?.counter?.add(node, sign);
+  }
+
+  /** Counts the pods that have one of `terms` in their spec. Building the counter costs O(those pods). */
+  carriers({ key, topologyKey }: AffinityTerm, nodes: readonly NodeState[]): DomainCounter {
+    const carried = this.terms.get(key);
+    assert(carried !== undefined, "no pod has the term");
+    if (carried.counter !== undefined) return carried.counter;
+    const counter = (carried.counter = new DomainCounter({ topologyKey }, nodes));
+    for (const [{ counted }, occurrences] of carried.groups)
+      for (const { node } of counted) counter.add(node, occurrences);
+    return counter;
   }
 
   /** The counter stays current until the next `trim`. Building one costs O(shapes + matching pods). */
@@ -78,6 +102,7 @@ export class PodIndex {
 
   /** Drops the oldest counters until `keep` remain. Must not be called during a decision. */
   trim(keep = countersMax): void {
+    if (keep === 0) for (const carried of this.terms.values()) carried.counter = undefined;
     for (const key of this.#counters.keys()) {
       if (this.#counters.size <= keep) return;
       this.#counters.delete(key);
@@ -91,11 +116,19 @@ export class PodIndex {
     return group;
   }
 
-  #referenceTerms(shape: PodShape, delta: 1 | -1): void {
-    for (const term of shape.terms) {
-      const references = (this.terms.get(term.key)?.references ?? 0) + delta;
-      if (references === 0) this.terms.delete(term.key);
-      else this.terms.set(term.key, { term, references });
+  #addTerms(group: Group): void {
+    for (const term of group.shape.terms) {
+      const carried = this.terms.get(term.key) ?? { term, groups: new Map<Group, number>(), counter: undefined };
+      this.terms.set(term.key, carried);
+      carried.groups.set(group, (carried.groups.get(group) ?? 0) + 1);
+    }
+  }
+
+  #removeTerms(group: Group): void {
+    for (const { key } of group.shape.terms) {
+      const groups = this.terms.get(key)?.groups;
+      groups?.delete(group);
+      if (groups?.size === 0) this.terms.delete(key);
     }
   }
 }

@@ -30,6 +30,8 @@ export interface AffinityTerm {
   /** Of a preferred term; negative for anti-affinity. */
   readonly weight: number;
   readonly topologyKey: string;
+  /** The number of requirements that one match may test. */
+  readonly size: number;
   readonly matches: (shape: PodShape, namespaceLabels: ReadonlyMap<string, Labels>) => boolean;
 }
 
@@ -150,6 +152,7 @@ function compileTerm(
     kind,
     weight,
     topologyKey: term.topologyKey,
+    size: 1 + selector.requirements.length + namespaceSelector.requirements.length + namespaces.length / 8,
     matches: ({ namespace, labels }, namespaceLabels) =>
       selector.matches(labels) &&
       (namespaces.includes(namespace) || namespaceSelector.matches(namespaceLabels.get(namespace))),

@@ -120,7 +120,7 @@ function customType(version: Version, shared: Shared): Omit<CustomType, "definit
   const { subresources, additionalPrinterColumns = [], selectableFields = [] } = version;
   const scale = subresources?.scale;
   return {
-    indexedFields: allFields.join(),
+    indexedFields: allFields,
     storageVersion,
     schema,
     read: (document) => readCustom(schema, document, keepsAll),

@@ -24,9 +24,9 @@ import { validateBounded } from "../validation/bounded-validation.ts";
 import { goValueText } from "../patch/patch-error.ts";
 import type { SchemaNode } from "../validation/crd-tree.ts";
 import { withSchemaBudget } from "../validation/schema-budget.ts";
-import { withCompileBudget } from "@triarch/cel";
 import { checkSchemaValue, type ValuePlace } from "../validation/schema-values.ts";
-import { compileRules, evaluateRules, type RuleTree } from "../validation/custom-rules.ts";
+import { evaluateRules } from "../validation/custom-rules.ts";
+import { type RuleTree, ruleTreeOf } from "../validation/rule-tree.ts";
 import { type CustomScale, scaleAccess, scaleErrors } from "./custom-scale.ts";
 import { embeddedErrors } from "./embedded-resources.ts";
 import { parseJsonPath } from "./json-path.ts";
@@ -57,8 +57,7 @@ export function customStrategy(rules: CustomRules): KindStrategy {
   const { schema, namespaced, hasStatus, scale, selectablePaths, indexedPaths } = rules;
   let tree: RuleTree | undefined | null = null;
   const ruleTree = (): RuleTree | undefined => {
-    // The rules belong to the stored definition, not to the request that first needs them.
-    if (tree === null) tree = withCompileBudget(Infinity, () => compileRules(schema, true));
+    if (tree === null) tree = ruleTreeOf(schema, true);
     return tree;
   };
   const ratcheted = new WeakMap<JsonObject, readonly string[]>();

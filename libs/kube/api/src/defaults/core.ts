@@ -1,6 +1,6 @@
 // Defaults of the core group, except for pods.
 import { utf8 } from "@triarch/base";
-import { base64Text, listAt, type MutableObject, setOwn, textAt } from "@triarch/apimachinery";
+import { listAt, type MutableObject, setOwn, textAt } from "@triarch/apimachinery";
 import { roundAmounts } from "./amounts.ts";
 import { defaultPod, defaultPodSpec, defaultPodTemplate } from "./pod.ts";
 import { ensureObject, fillFrom, isEmptyMap, isUnset, objectIn, objectsIn, setDefaults, setMissing } from "./set.ts";
@@ -26,7 +26,7 @@ export const coreDefaults: Readonly<Record<string, Defaulter>> = {
     if (texts === undefined) return;
     const data = ensureObject(object, "data");
     for (const [key, text] of Object.entries(texts))
-      setOwn(data, key, base64Text(utf8(typeof text === "string" ? text : "")));
+      setOwn(data, key, utf8(typeof text === "string" ? text : "").toBase64());
     delete object["stringData"];
   },
   ConfigMap: (object) => emptyNulls(objectIn(object, "binaryData")),

@@ -1,5 +1,5 @@
 // Builds the legacy and aggregated discovery documents of the served resources, in kube-apiserver's format.
-import { base64Text, type JsonObject } from "@triarch/apimachinery";
+import type { JsonObject } from "@triarch/apimachinery";
 import { resourcesOf, type ServedRelease } from "../schema/additions.ts";
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo, SubresourceInfo } from "../schema/resource-info.ts";
@@ -124,8 +124,8 @@ function resourceRow(info: ResourceInfo, digest: Digest): JsonObject {
 
 /** The hash of a custom resource changes with its storage version, which signals a migrator to rewrite the objects. */
 function storageVersionHash({ group, kind, storagePrefix, custom }: ResourceInfo, digest: Digest): string {
-  if (custom === undefined) return base64Text(contentHash(storagePrefix));
-  return base64Text(digest(`${group}/${custom.storageVersion}/${kind}`).subarray(0, 8));
+  if (custom === undefined) return contentHash(storagePrefix).toBase64();
+  return digest(`${group}/${custom.storageVersion}/${kind}`).subarray(0, 8).toBase64();
 }
 
 /** Resources without the watch verb are virtual: reviews, bindings and component statuses. */

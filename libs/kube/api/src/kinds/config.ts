@@ -2,7 +2,6 @@
 import { lookupTable, utf8 } from "@triarch/base";
 import {
   base64Bytes,
-  base64Text,
   childOf,
   configMapKey,
   deepEqual,
@@ -121,7 +120,7 @@ function foldStringData(object: MutableObject): void {
   delete object["stringData"];
   if (texts === undefined || Object.keys(texts).length === 0) return;
   const data = childOf(object, "data");
-  for (const key of Object.keys(texts)) data[key] = base64Text(utf8(textAt(texts, key)));
+  for (const key of Object.keys(texts)) data[key] = utf8(textAt(texts, key)).toBase64();
 }
 
 /** The keys that each Secret type requires. */

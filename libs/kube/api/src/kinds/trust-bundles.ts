@@ -1,6 +1,5 @@
 // The strategy of ClusterTrustBundle. Admission checks that the writer may attest for the bundle's signer.
 import {
-  base64Text,
   type ClusterTrustBundle,
   decodePem,
   type FieldError,
@@ -66,7 +65,7 @@ function validateAnchors(bundle: string): readonly FieldError[] {
     return problem === undefined ? [] : [error(`entry ${i} ${problem}`)];
   });
   if (errors.length > 0) return errors;
-  const anchors = blocks.map(({ bytes }) => base64Text(bytes));
+  const anchors = blocks.map(({ bytes }) => bytes.toBase64());
   return [...Map.groupBy(anchors.keys(), (i) => anchors[i]).values()]
     .filter((indices) => indices.length > 1)
     .map((indices) => error(`duplicate trust anchor (indices [${indices.join(" ")}])`));

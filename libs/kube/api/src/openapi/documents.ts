@@ -1,6 +1,6 @@
 // OpenAPI v3 is an index and one document for each group version; OpenAPI v2 is one document, as JSON and as protobuf.
 // A document is a list of cached entries (entry-cache.ts). The index carries hashes, so it needs every v3 document.
-import { concatBytes, hex, utf8, utf8Text } from "@triarch/base";
+import { concatBytes, utf8, utf8Text } from "@triarch/base";
 import { exactJson, type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
 import { finish, type Stages } from "../stages.ts";
 import { previousKubernetesVersion, resourcesOf, type ServedRelease } from "../schema/additions.ts";
@@ -187,7 +187,9 @@ function documentOf(version: string, jsonParts: readonly Uint8Array[], { paths, 
   const hashes = [...paths, ...schemas].map(({ hash }) => hash).join("");
   return {
     jsonParts,
-    hash: hex(contentHash(version + hashes)).toUpperCase(),
+    hash: contentHash(version + hashes)
+      .toHex()
+      .toUpperCase(),
     get text() {
       return utf8Text(concatBytes(jsonParts));
     },

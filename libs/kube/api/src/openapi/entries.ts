@@ -1,6 +1,6 @@
 // The entries of an OpenAPI document, each encoded on its own: one path or one schema. Documents only concatenate them.
 import { exactJson, isObject, type JsonObject, objectAt } from "@triarch/apimachinery";
-import { hex, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import type { Stages } from "../stages.ts";
 import type { ServedRelease } from "../schema/additions.ts";
 import { contentHash } from "../schema/content-hash.ts";
@@ -77,7 +77,7 @@ function* entryOf(name: string, value: string, message: Uint8Array): Stages<Entr
   let hash = "";
   for (let start = 0; start < text.length; start += hashedCharactersPerStage) {
     yield;
-    hash = hex(contentHash(hash + text.slice(start, start + hashedCharactersPerStage)));
+    hash = contentHash(hash + text.slice(start, start + hashedCharactersPerStage)).toHex();
   }
   return { name, json: utf8(text), message, hash };
 }

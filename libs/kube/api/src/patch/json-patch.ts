@@ -17,7 +17,7 @@ import {
   workLimit,
 } from "@triarch/apimachinery";
 import { jsonDepthMax } from "../structure/json-scanner.ts";
-import { inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
+import { failedTest, inapplicablePatch, jsonTypeName, malformedPatch, tooLargePatch } from "./patch-error.ts";
 
 /** A patch with more operations is rejected with 413. */
 export const jsonPatchOperationsMax = 10_000;
@@ -90,7 +90,7 @@ class Document {
       }
       case "test": {
         const found = path === "" ? this.root : (read(this.#place(path)) ?? null);
-        if (!deepEqual(found, operation["value"] ?? null)) throw inapplicablePatch(`testing value ${path} failed`);
+        if (!deepEqual(found, operation["value"] ?? null)) throw failedTest(path);
         return;
       }
       default:

@@ -19,14 +19,21 @@ import {
 export class PatchError extends StatusError {
   /** The reason for the failure, for logs. The response to an inapplicable patch gives no details. */
   readonly patchCause: string;
-  constructor(status: FailureStatus, cause: string) {
+  /** A `test` operation has found another value. */
+  readonly isFailedTest: boolean;
+  constructor(status: FailureStatus, cause: string, isFailedTest = false) {
     super(status);
     this.patchCause = cause;
+    this.isFailedTest = isFailedTest;
   }
 }
 
 export function malformedPatch(message: string): PatchError {
   return new PatchError(badRequest(message), message);
+}
+
+export function failedTest(path: string): PatchError {
+  return new PatchError(unprocessable(), `testing value ${path} failed`, true);
 }
 
 export function inapplicablePatch(cause: string): PatchError {

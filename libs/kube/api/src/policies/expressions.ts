@@ -11,8 +11,16 @@ import {
   fromJson,
   isError,
 } from "@triarch/cel";
-import { deepCopy, type JsonObject, objectAt } from "@triarch/apimachinery";
+import {
+  deepCopy,
+  type JsonObject,
+  objectAt,
+  areWorkLimitsRaised,
+  requestEntityTooLarge,
+  StatusError,
+} from "@triarch/apimachinery";
 import type { ResourceInfo } from "../schema/resource-info.ts";
+import type { Stages } from "../stages.ts";
 import { authorizerValue, type MayDo, resourceCheck } from "./access.ts";
 import { type AdmissionSubject, objectIn } from "./subject.ts";
 
@@ -20,6 +28,8 @@ import { type AdmissionSubject, objectIn } from "./subject.ts";
 const callCostMax = 1_000_000;
 export const policyCostMax = 10_000_000;
 export const conditionsCostMax = 2_500_000;
+/** An expression cannot pause. A policy that needs more, which is about 30 ms, must run on a thread of its own. */
+const sharedStepsMax = 600_000;
 const outOfBudgetText = "validation failed due to running out of cost budget, no further validation rules will be run";
 
 /** `program` is the error message if compilation failed. */
@@ -36,6 +46,12 @@ export function compileExpression(text: string, scope: CelScope): Expression {
   return { text, program: compileCel(text.trim(), scope) };
 }
 
+/** A policy may have any number of expressions, so its compilation can pause before each. */
+export function* compileStage(text: string, scope: CelScope): Stages<Expression> {
+  yield;
+  return compileExpression(text, scope);
+}
+
 export interface ExpressionInput {
   readonly subject: AdmissionSubject;
   /** Determines the version in which expressions see the objects. */
@@ -45,6 +61,14 @@ export interface ExpressionInput {
   readonly namespaceObject: JsonObject | undefined;
   readonly mayDo: MayDo;
   readonly variables: readonly NamedExpression[];
+}
+
+export interface StepAllowance {
+  stepsLeft: number;
+}
+
+export function stepAllowance({ subject }: ExpressionInput): StepAllowance {
+  return { stepsLeft: subject.isMovable === true && !areWorkLimitsRaised() ? sharedStepsMax : Infinity };
 }
 
 /** Thrown when the shared budget is spent. */
@@ -60,15 +84,17 @@ export class ExpressionRun {
   costLeft: number;
   readonly #input: ExpressionInput;
   readonly #values = new Map<string, CelValue>();
+  readonly #allowance: StepAllowance;
 
-  constructor(input: ExpressionInput, costMax: number) {
+  constructor(input: ExpressionInput, costMax: number, allowance = stepAllowance(input)) {
     this.#input = input;
+    this.#allowance = allowance;
     this.costLeft = costMax;
   }
 
   /**
    * @returns the result, or an error value with a message for clients
-   * @throws BudgetError
+   * @throws BudgetError, or StatusError 413 past the allowance
    */
   evaluate({ text, program }: Expression): CelValue {
     if (typeof program === "string") return failed(`compilation error: compilation failed: ${program}`);
@@ -77,7 +103,15 @@ export class ExpressionRun {
   }
 
   #run(program: CelProgram): CelValue {
-    const { value, cost } = evaluateCel(program, (name) => this.#variable(name), callCostMax);
+    const allowance = this.#allowance;
+    const { value, cost, steps } = evaluateCel(
+      program,
+      (name) => this.#variable(name),
+      callCostMax,
+      allowance.stepsLeft,
+    );
+    allowance.stepsLeft -= steps;
+    if (allowance.stepsLeft < 0) throw new StatusError(requestEntityTooLarge("an admission policy takes too long"));
     this.costLeft -= cost;
     if (this.costLeft < 0) throw new BudgetError();
     return value;

@@ -22,13 +22,16 @@ import { admissionScope } from "../validation/admission-cel.ts";
 import { sparse } from "../validation/sparse.ts";
 import {
   BudgetError,
-  compileExpression,
+  compileStage,
   type Expression,
   type ExpressionInput,
   ExpressionRun,
   type NamedExpression,
   policyCostMax,
+  type StepAllowance,
+  stepAllowance,
 } from "./expressions.ts";
+import { type Stages } from "../stages.ts";
 import { type CommonPolicy, compileCommon, meetsConditions } from "./validating-policy.ts";
 
 export interface MutatingPolicy extends CommonPolicy {
@@ -37,19 +40,19 @@ export interface MutatingPolicy extends CommonPolicy {
   readonly isRepeated: boolean;
 }
 
-/** Cost: see `compileCel`; compile once for each version of a policy. */
-export function compileMutatingPolicy(policy: JsonObject): MutatingPolicy {
+export function* compileMutatingPolicyInStages(policy: JsonObject): Stages<MutatingPolicy> {
   const { spec = {} } = sparse<MutatingAdmissionPolicy>(policy);
-  const { common, scope } = compileCommon(textAt(objectAt(policy, "metadata"), "name"), spec);
-  return {
-    ...common,
-    mutations: (spec.mutations ?? []).map(({ patchType, applyConfiguration, jsonPatch }) => {
-      const isJsonPatch = patchType === "JSONPatch";
-      const { expression = "" } = (isJsonPatch ? jsonPatch : applyConfiguration) ?? {};
-      return { isJsonPatch, ...compileExpression(expression, admissionScope({ ...scope, withPatches: true })) };
-    }),
-    isRepeated: spec.reinvocationPolicy === "IfNeeded",
-  };
+  const { common, scope } = yield* compileCommon(textAt(objectAt(policy, "metadata"), "name"), spec);
+  const mutations: MutatingPolicy["mutations"][number][] = [];
+  for (const { patchType, applyConfiguration, jsonPatch } of spec.mutations ?? []) {
+    const isJsonPatch = patchType === "JSONPatch";
+    const { expression = "" } = (isJsonPatch ? jsonPatch : applyConfiguration) ?? {};
+    mutations.push({
+      isJsonPatch,
+      ...(yield* compileStage(expression, admissionScope({ ...scope, withPatches: true }))),
+    });
+  }
+  return { ...common, mutations, isRepeated: spec.reinvocationPolicy === "IfNeeded" };
 }
 
 /** Returns the mutated object, which is not yet canonical, or an error message. */
@@ -59,9 +62,10 @@ export function mutateByPolicy(policy: MutatingPolicy, input: ExpressionInput): 
   if (object === undefined || isMet === false) return object ?? {};
   if (typeof isMet === "string") return isMet;
   let current = object;
+  const allowance = stepAllowance(input);
   for (const mutation of policy.mutations) {
     const subject = { ...input.subject, object: current };
-    const next = mutate(mutation, { ...input, subject, variables: policy.variables }, current);
+    const next = mutate(mutation, { ...input, subject, variables: policy.variables }, current, allowance);
     if (typeof next === "string") return next;
     current = next;
   }
@@ -72,9 +76,10 @@ function mutate(
   mutation: MutatingPolicy["mutations"][number],
   input: ExpressionInput & { readonly variables: readonly NamedExpression[] },
   object: JsonObject,
+  allowance: StepAllowance,
 ): JsonObject | string {
   try {
-    const value = new ExpressionRun(input, policyCostMax).evaluate(mutation);
+    const value = new ExpressionRun(input, policyCostMax, allowance).evaluate(mutation);
     if (isError(value)) return value.message;
     const made = toJson(value);
     if (made === undefined) return "the expression evaluated to a type that could not marshal to JSON";
@@ -91,7 +96,7 @@ function patched(object: JsonObject, patch: JsonValue): JsonObject | string {
   } catch (error) {
     if (!(error instanceof PatchError)) throw error;
     // A failed `test` operation means that the patch is skipped.
-    return error.patchCause.startsWith("testing value") ? object : `JSON Patch: ${error.patchCause}`;
+    return error.isFailedTest ? object : `JSON Patch: ${error.patchCause}`;
   }
 }
 

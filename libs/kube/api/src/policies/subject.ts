@@ -25,6 +25,8 @@ export interface AdmissionSubject {
   readonly name: string;
   readonly user: Requester;
   readonly dryRun: boolean;
+  /** A 413 makes the server repeat the request on a thread that serves no others. */
+  readonly isMovable?: boolean;
   /** The options of the operation, such as `CreateOptions`. Null for CONNECT. */
   readonly options: JsonObject | null;
   /** Undefined for a delete. It is the `Scale` for the scale subresource, and the connection's options for CONNECT. */

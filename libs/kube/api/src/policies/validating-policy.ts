@@ -6,13 +6,14 @@ import {
   type ValidatingAdmissionPolicy,
   type ValidatingAdmissionPolicySpec,
 } from "@triarch/apimachinery";
-import { finish, type Stages } from "../stages.ts";
+import { type Stages } from "../stages.ts";
 import { type CelType, type CelValue, dyn, isError } from "@triarch/cel";
 import { admissionScope, type ScopeOptions } from "../validation/admission-cel.ts";
 import { type Sparse, sparse } from "../validation/sparse.ts";
 import {
   BudgetError,
   compileExpression,
+  compileStage,
   conditionsCostMax,
   type Expression,
   type ExpressionInput,
@@ -64,27 +65,24 @@ export interface PolicyVerdict {
   readonly annotationErrors: readonly string[];
 }
 
-/** Cost: see `compileCel`; compile once for each version of a policy. */
-export function compilePolicy(policy: JsonObject): CompiledPolicy {
+export function* compilePolicyInStages(policy: JsonObject): Stages<CompiledPolicy> {
   const { spec = {} } = sparse<ValidatingAdmissionPolicy>(policy);
-  const { validations = [], auditAnnotations = [] } = spec;
-  const { common, scope } = compileCommon(textAt(objectAt(policy, "metadata"), "name"), spec);
-  return {
-    ...common,
-    validations: validations.map(({ expression = "", message = "", messageExpression = "", reason }) => ({
-      condition: compileExpression(expression, admissionScope(scope)),
+  const { common, scope } = yield* compileCommon(textAt(objectAt(policy, "metadata"), "name"), spec);
+  const [full, ofMessages] = [admissionScope(scope), admissionScope({ ...scope, withAuthorizer: false })];
+  const validations: CompiledValidation[] = [];
+  for (const { expression = "", message = "", messageExpression = "", reason } of spec.validations ?? []) {
+    validations.push({
+      condition: yield* compileStage(expression, full),
       message,
-      messageExpression:
-        messageExpression === ""
-          ? undefined
-          : compileExpression(messageExpression, admissionScope({ ...scope, withAuthorizer: false })),
+      messageExpression: messageExpression === "" ? undefined : yield* compileStage(messageExpression, ofMessages),
       reason: reason ?? "Invalid",
-    })),
-    annotations: auditAnnotations.map(({ key = "", valueExpression = "" }) => ({
-      name: key,
-      ...compileExpression(valueExpression, admissionScope(scope)),
-    })),
-  };
+    });
+  }
+  const annotations: NamedExpression[] = [];
+  for (const { key = "", valueExpression = "" } of spec.auditAnnotations ?? []) {
+    annotations.push({ name: key, ...(yield* compileStage(valueExpression, full)) });
+  }
+  return { ...common, validations, annotations };
 }
 
 type CommonSpec = Sparse<
@@ -95,19 +93,24 @@ type CommonSpec = Sparse<
 >;
 
 /** The returned `scope` is for compiling the policy's remaining expressions. */
-export function compileCommon(
+export function* compileCommon(
   name: string,
   spec: CommonSpec,
-): { readonly common: CommonPolicy; readonly scope: ScopeOptions } {
+): Stages<{ readonly common: CommonPolicy; readonly scope: ScopeOptions }> {
   const { paramKind, matchConstraints = {}, failurePolicy, matchConditions = [] } = spec;
   const withParams = paramKind !== undefined;
-  const { variables, types } = compileVariables(spec.variables ?? [], withParams);
+  const { variables, types } = yield* compileVariables(spec.variables ?? [], withParams);
+  const conditions: NamedExpression[] = [];
+  for (const condition of matchConditions) {
+    yield;
+    conditions.push(...compileConditions([condition], withParams));
+  }
   const common: CommonPolicy = {
     name,
     criteria: matchConstraints,
     ignoresErrors: failurePolicy === "Ignore",
     paramKind: withParams ? { apiVersion: paramKind.apiVersion ?? "", kind: paramKind.kind ?? "" } : undefined,
-    conditions: compileConditions(matchConditions, withParams),
+    conditions,
     variables,
   };
   return { common, scope: { withParams, variables: types } };
@@ -125,16 +128,17 @@ export function compileConditions(conditions: readonly NamedText[], withParams: 
   }));
 }
 
-function compileVariables(
+function* compileVariables(
   texts: readonly NamedText[],
   withParams: boolean,
-): { readonly variables: readonly NamedExpression[]; readonly types: ReadonlyMap<string, CelType> } {
+): Stages<{ readonly variables: readonly NamedExpression[]; readonly types: ReadonlyMap<string, CelType> }> {
   const types = new Map<string, CelType>();
-  const variables = texts.map(({ name = "", expression = "" }) => {
-    const compiled = compileExpression(expression, admissionScope({ withParams, variables: types }));
+  const variables: NamedExpression[] = [];
+  for (const { name = "", expression = "" } of texts) {
+    const compiled = yield* compileStage(expression, admissionScope({ withParams, variables: types }));
     types.set(name, typeof compiled.program === "string" ? dyn : compiled.program.checked.type);
-    return { name, ...compiled };
-  });
+    variables.push({ name, ...compiled });
+  }
   return { variables, types };
 }
 
@@ -152,11 +156,6 @@ export function meetsConditions(conditions: readonly NamedExpression[], input: E
     if (error instanceof BudgetError) return error.message;
     throw error;
   }
-}
-
-/** Cost: at most `policyCostMax` units for validations and messages, and as many again for annotations. */
-export function evaluateValidatingPolicy(policy: CompiledPolicy, input: ExpressionInput): PolicyVerdict {
-  return finish(evaluatePolicy(policy, input));
 }
 
 /** Evaluates a policy, and yields before each validation and audit annotation. */

@@ -3,7 +3,7 @@
 // values. A message that JSON inlines (`Volume.volumeSource`) is a nested table over the same slots.
 import type { Reader } from "protobufjs/minimal.js";
 import { assertDefined } from "@triarch/base";
-import { base64Text, type MutableObject, type MutableValue, setOwn } from "@triarch/apimachinery";
+import { type MutableObject, type MutableValue, setOwn } from "@triarch/apimachinery";
 import type { FieldSchema, ScalarKind, ValueSchema } from "../schema/type-schema.ts";
 import { fieldSchema } from "../schema/type-table.ts";
 import { isOmittedScalar, zeroOfField, zeroOfValue } from "../schema/zero-values.ts";
@@ -185,7 +185,7 @@ function scalarReader(scalar: ScalarKind): ReadValue {
     case "double":
       return (reader) => reader.double();
     case "bytes":
-      return (reader) => base64Text(reader.bytes());
+      return (reader) => reader.bytes().toBase64();
     case "time":
       return (reader) => readTime(reader, endOfMessage(reader), "time");
     case "microTime":

@@ -196,7 +196,7 @@ function wholeBytes(quantity: Quantity): Quantity {
 /** For a request with alternatives, each class is charged its largest alternative. */
 function deviceUsage({ spec }: ResourceV1ResourceClaim, nowMs: number, context: ClaimContext | undefined): Amounts {
   const used = new Map<string, number>();
-  for (const { exactly, firstAvailable = [] } of spec.devices?.requests ?? []) {
+  for (const { exactly, firstAvailable = [] } of spec?.devices?.requests ?? []) {
     const most = new Map<string, number>();
     for (const { deviceClassName, allocationMode, count = 0 } of exactly === undefined ? firstAvailable : [exactly]) {
       const devices = allocationMode === "All" ? allocatedDevicesMax : count;

@@ -10,8 +10,8 @@ import type { ResourceInfo } from "./resource-info.ts";
 export interface CustomConversion {
   readonly clientConfig: ConversionClientConfig;
   readonly reviewVersions: readonly string[];
-  /** The webhook's conversions of stored objects to this version, keyed by UID and resource version. */
-  readonly converted?: ReadonlyMap<string, JsonObject>;
+  /** The webhook's conversions of stored objects to this version as JSON, keyed by UID and resource version. */
+  readonly converted?: ReadonlyMap<string, Uint8Array>;
 }
 
 type ConversionClientConfig = NonNullable<NonNullable<WebhookConversion["clientConfig"]>>;
@@ -26,8 +26,8 @@ export interface CustomType {
    * matches all of them.
    */
   readonly equivalents: () => readonly ResourceInfo[];
-  /** The selectable fields, joined into one string. If it changes, the objects must be reindexed. */
-  readonly indexedFields: string;
+  /** The selectable fields of all versions, such as `.spec.color`. If they change, the objects must be reindexed. */
+  readonly indexedFields: readonly string[];
   /** The deprecation warning for clients of this version. */
   readonly deprecation?: string;
   /** The version in which objects are stored. */

@@ -1,8 +1,18 @@
 // Derives the CEL types of a custom resource from its schema, with the maximum sizes that determine a rule's estimated
 // cost.
 // Source: Kubernetes' estimates, which are part of its API.
-import { type CelType, dyn, escapedName, listOf, mapOf, simple, type Size, structType } from "@triarch/cel";
-import { isList, isNumeric, type JsonValue } from "@triarch/apimachinery";
+import {
+  type CelType,
+  dyn,
+  escapedName,
+  listOf,
+  mapOf,
+  simple,
+  type Size,
+  structType,
+  unescapedName,
+} from "@triarch/cel";
+import { isList, isNumeric, type JsonValue, ownField } from "@triarch/apimachinery";
 import { schemaAt, type SchemaNode } from "./crd-tree.ts";
 
 export interface CelShape {
@@ -11,8 +21,8 @@ export interface CelShape {
   readonly most: number;
   /** The size of the smallest value as JSON. */
   readonly bytes: number;
-  /** Keyed by the escaped CEL name. */
-  readonly fields?: ReadonlyMap<string, CelShape>;
+  /** Takes the escaped CEL name. */
+  readonly field?: (name: string) => CelShape | undefined;
   readonly items?: CelShape;
   readonly keys?: CelShape;
 }
@@ -40,7 +50,7 @@ const [knownValues, knownResources] = [new WeakMap<SchemaNode, Known>(), new Wea
 
 /**
  * @returns `undefined` if the schema has no type; such fields are invisible to rules
- * Cost: O(schema), once for each node
+ * Cost: O(required fields below the node), once for each node
  */
 export function celShape(node: SchemaNode, isResource: boolean): CelShape | undefined {
   const all = isResource ? knownResources : knownValues;
@@ -100,20 +110,24 @@ function objectFields(node: SchemaNode): Readonly<Record<string, SchemaNode>> {
   return { kind: plainText, apiVersion: plainText, metadata: { type: "object", properties: names } };
 }
 
+/** A field's shape is derived when a rule names it, because most fields of a large schema are in no rule. */
 function structShape(node: SchemaNode, isResource: boolean): CelShape {
-  const properties = isResource ? { ...node.properties, ...objectFields(node) } : (node.properties ?? {});
-  const fields = new Map<string, CelShape>();
-  const required = new Set(node.required);
+  const standard = isResource ? objectFields(node) : {};
+  const childOf = (name: string): SchemaNode | undefined =>
+    (ownField(standard, name) ?? ownField(node.properties ?? {}, name)) as SchemaNode | undefined;
+  const shapeOfChild = (child: SchemaNode | undefined): CelShape | undefined =>
+    child === undefined ? undefined : celShape(child, child["x-kubernetes-embedded-resource"] === true);
   let bytes = 2;
-  for (const [name, child] of Object.entries(properties)) {
-    const shape = celShape(child, child["x-kubernetes-embedded-resource"] === true);
-    if (shape === undefined) continue;
-    const escaped = escapedName(name);
-    if (escaped !== undefined) fields.set(escaped, shape);
-    const isRequired = required.has(name) && child.default === undefined;
-    if (isRequired) bytes += new TextEncoder().encode(name).length + shape.bytes + 4;
+  for (const name of new Set(node.required)) {
+    const child = childOf(name);
+    const shape = child?.default === undefined ? shapeOfChild(child) : undefined;
+    if (shape !== undefined) bytes += new TextEncoder().encode(name).length + shape.bytes + 4;
   }
-  return { type: structType("object", (name) => fields.get(name)?.type), most: 0, bytes, fields };
+  const field = (escaped: string): CelShape | undefined => {
+    const name = unescapedName(escaped);
+    return escapedName(name) === escaped ? shapeOfChild(childOf(name)) : undefined;
+  };
+  return { type: structType("object", (name) => field(name)?.type), most: 0, bytes, field };
 }
 
 function textShape(node: SchemaNode): CelShape {
@@ -141,9 +155,10 @@ function countOf(value: JsonValue | undefined): number | undefined {
 export function sizeAt(shape: CelShape, [, ...path]: readonly string[]): Size | undefined {
   let current: CelShape | undefined = shape;
   for (const step of path) {
-    if (step === "@items" || step === "@values") current = current?.items;
-    else if (step === "@keys") current = current?.keys;
-    else current = current?.fields?.get(step);
+    if (current === undefined) break;
+    if (step === "@items" || step === "@values") current = current.items;
+    else if (step === "@keys") current = current.keys;
+    else current = current.field?.(step);
   }
   return current === undefined ? undefined : { min: 0, max: current.most };
 }

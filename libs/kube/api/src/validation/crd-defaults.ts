@@ -1,5 +1,6 @@
 // Validates the defaults in a custom resource's schema. Each must be valid and have no unknown fields.
-import { compileRules, validateDefault } from "./custom-rules.ts";
+import { validateDefault } from "./custom-rules.ts";
+import { ruleTreeOf } from "./rule-tree.ts";
 import {
   type FieldError,
   invalid,
@@ -48,7 +49,7 @@ function errorsBelow(path: string, node: SchemaNode, isWhole: boolean): readonly
 function valueErrors(place: string, node: SchemaNode, value: JsonValue, hasKind: boolean): readonly FieldError[] {
   const errors: Errors = [];
   checkSchemaValue(errors, { root: place, path: place, name: "" }, node, value);
-  const rules = errors.length > 0 ? undefined : compileRules(node, hasKind);
+  const rules = errors.length > 0 ? undefined : ruleTreeOf(node, hasKind);
   return rules === undefined ? errors : validateDefault(rules, place, value);
 }
 

@@ -2,6 +2,7 @@
 // that its defaults are valid, that it uses only supported features, and finally its CEL rules. Defaults and rules are
 // checked only if the earlier checks pass.
 import {
+  areWorkLimitsRaised,
   type FieldError,
   forbidden,
   invalid,
@@ -14,6 +15,7 @@ import {
   required,
 } from "@triarch/apimachinery";
 import { withCompileBudget } from "@triarch/cel";
+import { withSchemaBudget } from "./schema-budget.ts";
 import type { Errors } from "./basics.ts";
 import { celShape } from "./crd-cel-types.ts";
 import { defaultErrors } from "./crd-defaults.ts";
@@ -45,9 +47,9 @@ export interface SchemaOptions {
 
 /** @param path the field path of the schema; `spec.validation.openAPIV3Schema` if all versions share it */
 export function validateSchema(path: string, schema: SchemaNode, options: SchemaOptions): readonly FieldError[] {
-  // A stored schema is exempt from the compilation budget.
+  // A stored schema is exempt from the final limit on compilation.
   const validate = (): readonly FieldError[] => schemaErrors(path, schema, options);
-  return options.isUnchanged ? withCompileBudget(Infinity, validate) : validate();
+  return options.isUnchanged && areWorkLimitsRaised() ? withCompileBudget(Infinity, validate) : validate();
 }
 
 function schemaErrors(path: string, schema: SchemaNode, options: SchemaOptions): readonly FieldError[] {
@@ -57,7 +59,7 @@ function schemaErrors(path: string, schema: SchemaNode, options: SchemaOptions):
   const unsupported = unsupportedProblem(schema);
   let budget: RuleBudget | undefined;
   if (unsupported === undefined) {
-    const structural = structuralErrors(path, schema);
+    const structural = withSchemaBudget(() => structuralErrors(path, schema));
     const found = structural.length > 0 ? structural : defaultErrors(path, schema);
     errors.push(...found);
     if (found.length === 0) budget = new RuleBudget();

@@ -4,15 +4,15 @@
 import {
   type CelProgram,
   type CelValue,
-  compileCel,
   evaluateCel,
   fromJson,
   isError,
-  optionalOf,
   step,
   type Variables,
+  type CelError,
 } from "@triarch/cel";
 import {
+  areWorkLimitsRaised,
   causesMax,
   duplicate,
   type FieldError,
@@ -25,98 +25,33 @@ import {
   isObject,
   type JsonObject,
   type JsonValue,
+  requestEntityTooLarge,
   required,
+  StatusError,
   textAt,
   withoutErrorBudget,
 } from "@triarch/apimachinery";
 import { finish, type Stages } from "../stages.ts";
+import { compileBounded } from "./bounded-validation.ts";
 import { Correlation } from "./correlation.ts";
-import { type CelShape, celShape } from "./crd-cel-types.ts";
-import { rulesOf } from "./crd-rules.ts";
-import { propertiesOf, schemaAt, type SchemaNode, schemasAt } from "./crd-tree.ts";
+import { type CompiledRule, compileRule, type Rule, type RuleTree } from "./rule-tree.ts";
 
 const ruleCostMax = 1_000_000;
 const objectCostMax = 10_000_000;
-/** Evaluation may pause after the rule that uses up this much. */
-const stageCostMax = 100_000;
+/** Evaluation may pause after the rule that uses up this many steps, which is about 10 ms. */
+const stageStepsMax = 200_000;
+/** One rule cannot pause. Beyond this, it must run on a thread that serves no other requests. */
+const sharedRuleStepsMax = 600_000;
+/** What visiting a value, starting a rule, and compiling one and each of its characters count towards a stage. */
+const stepsPerValue = 20;
+const stepsPerRun = 20;
+const stepsPerCompilation = 10_000;
+const stepsPerCharacter = 100;
 const messageBytesMax = 5 * 1024;
-const outOfBudget = "validation failed due to running out of cost budget, no further validation rules will be run";
-
-interface CompiledRule {
-  readonly rule: JsonObject;
-  readonly program: CelProgram | string;
-  readonly message: CelProgram | undefined;
-  readonly usesOld: boolean;
-}
-
-/** The rules of a node and its descendants. Subtrees without rules are omitted. */
-export interface RuleTree {
-  readonly node: SchemaNode;
-  readonly shape: CelShape;
-  readonly rules: readonly CompiledRule[];
-  readonly fields: ReadonlyMap<string, RuleTree>;
-  readonly items: RuleTree | undefined;
-  readonly values: RuleTree | undefined;
-  /** The rules in `allOf`, which apply to the same value. */
-  readonly also: readonly RuleTree[];
-}
-
-/** Cost: see `compileCel`; once for each version of a definition. */
-export function compileRules(
-  node: SchemaNode,
-  isResource: boolean,
-  structure: SchemaNode = node,
-): RuleTree | undefined {
-  if (isResource || structure !== node) return compileTree(node, isResource, structure);
-  if (!knownTrees.has(node)) knownTrees.set(node, compileTree(node, false, node));
-  return knownTrees.get(node);
-}
-
-/** Cached, because each default in a schema is validated by all rules below it. */
-const knownTrees = new WeakMap<SchemaNode, RuleTree | undefined>();
-
-function compileTree(node: SchemaNode, isResource: boolean, structure: SchemaNode): RuleTree | undefined {
-  const shape = celShape(structure, isResource);
-  if (shape === undefined) return undefined;
-  const inner = (part: SchemaNode | undefined, whole: SchemaNode | undefined): RuleTree | undefined =>
-    part === undefined || whole === undefined
-      ? undefined
-      : compileRules(part, whole["x-kubernetes-embedded-resource"] === true, whole);
-  const fields = new Map(
-    propertiesOf(node).flatMap(([name, child]) => {
-      const tree = inner(child, structure.properties?.[name]);
-      return tree === undefined ? [] : [[name, tree] as const];
-    }),
-  );
-  const [items, values] = (["items", "additionalProperties"] as const).map((field) =>
-    inner(schemaAt(node, field), schemaAt(structure, field)),
-  );
-  const also = schemasAt(node, "allOf").flatMap((part) => compileRules(part, isResource, structure) ?? []);
-  const rules = rulesOf(node)
-    .filter((rule) => textAt(rule, "rule").trim() !== "")
-    .map((rule) => compileRule(rule, shape));
-  const isBare = rules.length + fields.size + also.length === 0 && items === undefined && values === undefined;
-  return isBare ? undefined : { node: structure, shape, rules, fields, items, values, also };
-}
-
-function compileRule(rule: JsonObject, { type }: CelShape): CompiledRule {
-  const old = rule["optionalOldSelf"] === true ? optionalOf(type) : type;
-  const scope = {
-    variables: new Map([
-      ["self", type],
-      ["oldSelf", old],
-    ]),
-  };
-  const program = compileCel(textAt(rule, "rule"), scope);
-  const text = textAt(rule, "messageExpression");
-  const message = text === "" ? undefined : compileCel(text, scope);
-  return {
-    rule,
-    program,
-    message: typeof message === "string" ? undefined : message,
-    usesOld: typeof program !== "string" && program.checked.names.has("oldSelf"),
-  };
-}
+const outOfBudget: CelError = {
+  kind: "error",
+  message: "validation failed due to running out of cost budget, no further validation rules will be run",
+};
 
 export interface RuleVerdict {
   readonly errors: readonly FieldError[];
@@ -138,7 +73,7 @@ export function* evaluateRules(tree: RuleTree, object: JsonObject, old: JsonObje
 /** Evaluates the rules on a default, first as an unchanged value and then as a new one. */
 export function validateDefault(tree: RuleTree, path: string, value: JsonValue): readonly FieldError[] {
   const errorsFrom = (old: JsonValue | undefined): readonly FieldError[] => {
-    const evaluator = new RuleEvaluator(false);
+    const evaluator = new RuleEvaluator(true);
     finish(evaluator.visit(tree, path, { value, old, isInherited: false }));
     return evaluator.errors;
   };
@@ -156,13 +91,13 @@ interface Subject {
 class RuleEvaluator implements RuleVerdict {
   readonly errors: FieldError[] = [];
   readonly warnings: string[] = [];
-  readonly #allowsRatcheting: boolean;
+  readonly #isOfDefault: boolean;
   #costLeft = objectCostMax;
-  #stageEndsAtCostLeft = objectCostMax - stageCostMax;
+  #stageSteps = 0;
 
-  /** @param allowsRatcheting whether failures on unchanged values are only warnings */
-  constructor(allowsRatcheting = true) {
-    this.#allowsRatcheting = allowsRatcheting;
+  /** @param isOfDefault a default does not ratchet, and its rules are compiled within the budget of their definition */
+  constructor(isOfDefault = false) {
+    this.#isOfDefault = isOfDefault;
   }
 
   get #isStopped(): boolean {
@@ -171,8 +106,9 @@ class RuleEvaluator implements RuleVerdict {
 
   *visit(tree: RuleTree, path: string, { value, old, isInherited }: Subject): Stages<void> {
     if (value === null || this.#isStopped) return;
+    if (this.#endsStage(stepsPerValue)) yield;
     const correlation = new Correlation(tree.node, value, old);
-    const isRatcheted = this.#allowsRatcheting && (isInherited || correlation.isUnchanged);
+    const isRatcheted = !this.#isOfDefault && (isInherited || correlation.isUnchanged);
     if (tree.rules.length > 0) yield* this.#evaluate(tree, path, correlation, isRatcheted);
     for (const part of tree.also) yield* this.visit(part, path, { value, old, isInherited });
     if (isList(value) && tree.items !== undefined) {
@@ -203,12 +139,10 @@ class RuleEvaluator implements RuleVerdict {
     const self = fromJson(value, shape.type);
     const oldSelf = old === undefined || old === null ? undefined : fromJson(old, shape.type);
     const { type = "" } = node;
-    for (const compiled of rules) {
+    for (const entry of rules) {
       if (this.#isStopped) return;
-      if (this.#costLeft < this.#stageEndsAtCostLeft) {
-        this.#stageEndsAtCostLeft = this.#costLeft - stageCostMax;
-        yield;
-      }
+      if (this.#endsStage(stepsPerRun)) yield;
+      const compiled = entry.compiled ?? (yield* this.#compile(entry, shape));
       const { rule, program, usesOld } = compiled;
       const isOptional = rule["optionalOldSelf"] === true;
       if (usesOld && oldSelf === undefined && !isOptional) continue;
@@ -221,7 +155,7 @@ class RuleEvaluator implements RuleVerdict {
       const result = this.#run(program, variables);
       if (result === true) continue;
       if (isError(result)) {
-        this.errors.push(invalid(path, type, this.#failure(result.message, rule)));
+        this.errors.push(invalid(path, type, this.#failure(result, rule)));
         continue;
       }
       const message = this.#message(compiled, variables);
@@ -232,23 +166,45 @@ class RuleEvaluator implements RuleVerdict {
     }
   }
 
+  *#compile(entry: Rule, shape: RuleTree["shape"]): Stages<CompiledRule> {
+    const { rule } = entry;
+    const compiled = this.#isOfDefault ? compileRule(rule, shape) : compileBounded(() => compileRule(rule, shape));
+    entry.compiled = compiled;
+    const length = textAt(rule, "rule").length + textAt(rule, "messageExpression").length;
+    if (this.#endsStage(stepsPerCompilation + length * stepsPerCharacter)) yield;
+    return compiled;
+  }
+
+  #endsStage(steps: number): boolean {
+    this.#stageSteps += steps;
+    if (this.#stageSteps < stageStepsMax) return false;
+    this.#stageSteps = 0;
+    return true;
+  }
+
+  /** @throws StatusError 413 past `sharedRuleStepsMax` */
   #run(program: CelProgram, variables: Variables): CelValue {
-    const { value, cost } = evaluateCel(program, variables, ruleCostMax);
+    const stepsMax = areWorkLimitsRaised() ? Infinity : sharedRuleStepsMax;
+    const { value, cost, steps } = evaluateCel(program, variables, ruleCostMax, stepsMax);
+    if (steps > stepsMax)
+      throw new StatusError(requestEntityTooLarge("a validation rule takes too long; shorten the object"));
+    this.#stageSteps += steps;
     // A constant rule costs nothing in CEL's units, but evaluating it takes time.
     this.#costLeft -= Math.max(cost, 1);
     // The defaults of one schema also share a budget.
-    step(cost);
-    return this.#costLeft < 0 ? { kind: "error", message: outOfBudget } : value;
+    step(Math.max(cost, steps));
+    return this.#costLeft < 0 ? outOfBudget : value;
   }
 
-  #failure(why: string, rule: JsonObject): string {
+  #failure(error: CelError, rule: JsonObject): string {
+    const { code, message: why } = error;
     const text = shownRule(rule);
-    if (why === outOfBudget) return why;
-    if (why.startsWith("operation cancelled")) {
+    if (error === outOfBudget) return why;
+    if (code === "costLimit") {
       this.#costLeft = -1;
       return `'${why}': no further validation rules will be run due to call cost exceeds limit for rule: ${text}`;
     }
-    if (why.startsWith("no such overload")) {
+    if (code === "noOverload") {
       return `'${why}': call arguments did not match a supported operator, function or macro signature for rule: ${text}`;
     }
     return `${why} evaluating rule: ${text}`;

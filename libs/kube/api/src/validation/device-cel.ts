@@ -21,7 +21,11 @@ const sizes: Readonly<Record<string, number>> = lookupTable({
   "device.capacity.@values.@keys": 32,
 });
 
+/** The steps of the longest path above. */
+const pathLengthMax = 4;
+
 function sizeAt(path: readonly string[]): Size | undefined {
+  if (path.length > pathLengthMax) return undefined;
   const [variable = "", field = "", ...rest] = path;
   const steps = rest.map((step) => (step === "@keys" ? step : "@values"));
   const max = sizes[[variable, ...(field === "" ? [] : [field]), ...steps].join(".")];

@@ -86,7 +86,7 @@ export function requestedOrganizations(field: string): readonly string[] {
   const pairs = subject === undefined ? [] : inside(subject).flatMap(inside).map(inside);
   return pairs.flatMap(([type, value]) => {
     if (type === undefined || value === undefined) return [];
-    const isOrganization = hexText(bytes.subarray(type.start, type.end)) === organizationName;
+    const isOrganization = bytes.subarray(type.start, type.end).toHex() === organizationName;
     return isOrganization ? [new TextDecoder().decode(bytes.subarray(value.start, value.end))] : [];
   });
 }
@@ -101,8 +101,4 @@ function isSigned(bytes: Uint8Array): boolean {
   const [content, algorithm, signature] = elementsOf(bytes, outer.start, outer.end);
   const inOrder = content?.tag === sequenceTag && algorithm?.tag === sequenceTag && signature?.tag === bitStringTag;
   return inOrder && signature.end === outer.end;
-}
-
-function hexText(bytes: Uint8Array): string {
-  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -6,11 +6,12 @@ import { countSteps, StepsError } from "@triarch/cel";
 
 /** For one custom resource, and for all defaults of one schema. */
 const schemaStepsMax = 3_000_000;
+const sharedSchemaStepsMax = 600_000;
 
 /** @throws StatusError 413 past `schemaStepsMax` */
 export function withSchemaBudget<T>(validate: () => T): T {
   try {
-    return countSteps(workLimit(schemaStepsMax), validate).value;
+    return countSteps(workLimit(schemaStepsMax, sharedSchemaStepsMax), validate).value;
   } catch (error) {
     if (!(error instanceof StepsError)) throw error;
     const remedy = "shorten its strings and lists, or simplify the patterns, enums and combinations of the schema";

@@ -91,7 +91,7 @@ export function readCertificate(der: Uint8Array): Certificate | undefined {
     const [serial, innerAlgorithm, issuer, validity, subject, key, ...rest] =
       fields[0]?.tag === firstExplicitTag ? fields.slice(1) : fields;
     const isNegative = (contentOf(serial, tags.integer)[0] ?? 0x80) >= 0x80;
-    check(!isNegative && hexOf(contentOf(innerAlgorithm, tags.sequence)) === hexOf(algorithm.content));
+    check(!isNegative && contentOf(innerAlgorithm, tags.sequence).toHex() === algorithm.content.toHex());
     checkName(issuer);
     checkName(subject);
     const [notBefore, notAfter] = childrenOf(validity);
@@ -213,11 +213,7 @@ function contentOf(element: Element | undefined, tag: number): Uint8Array {
 }
 
 function oidOf(element: Element | undefined): string {
-  return hexOf(contentOf(element, tags.oid));
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return contentOf(element, tags.oid).toHex();
 }
 
 function asciiOf({ content }: Element): string {

@@ -112,7 +112,7 @@ export const classifiedFields: readonly Classification[] = [
   {
     type: "api.authentication.v1.TokenRequestSpec",
     fields: "attestations",
-    implementedIn: "libs/kube/apiserver/src/handlers/service-account-token.ts",
+    implementedIn: "libs/control/apiserver/src/handlers/service-account-token.ts",
   },
   {
     type: "api.autoscaling.v2.HorizontalPodAutoscalerCondition",

@@ -287,10 +287,10 @@ export interface AdmissionregistrationV1WebhookClientConfig {
 /** api.apps.v1.ControllerRevision */
 export interface ControllerRevision {
   readonly apiVersion?: string;
-  readonly data?: JsonObject;
+  readonly data: JsonObject;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly revision: number;
+  readonly revision?: number;
 }
 
 /** api.apps.v1.ControllerRevisionList */
@@ -306,7 +306,7 @@ export interface DaemonSet {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: DaemonSetSpec;
+  readonly spec: DaemonSetSpec;
   readonly status?: DaemonSetStatus;
 }
 
@@ -315,8 +315,8 @@ export interface DaemonSetCondition {
   readonly lastTransitionTime?: string;
   readonly message?: string;
   readonly reason?: string;
-  readonly status: string;
-  readonly type: string;
+  readonly status?: string;
+  readonly type?: string;
 }
 
 /** api.apps.v1.DaemonSetList */
@@ -361,7 +361,7 @@ export interface Deployment {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: DeploymentSpec;
+  readonly spec: DeploymentSpec;
   readonly status?: DeploymentStatus;
 }
 
@@ -371,8 +371,8 @@ export interface DeploymentCondition {
   readonly lastUpdateTime?: string;
   readonly message?: string;
   readonly reason?: string;
-  readonly status: string;
-  readonly type: string;
+  readonly status?: string;
+  readonly type?: string;
 }
 
 /** api.apps.v1.DeploymentList */
@@ -419,7 +419,7 @@ export interface ReplicaSet {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: ReplicaSetSpec;
+  readonly spec: ReplicaSetSpec;
   readonly status?: ReplicaSetStatus;
 }
 
@@ -428,8 +428,8 @@ export interface ReplicaSetCondition {
   readonly lastTransitionTime?: string;
   readonly message?: string;
   readonly reason?: string;
-  readonly status: string;
-  readonly type: string;
+  readonly status?: string;
+  readonly type?: string;
 }
 
 /** api.apps.v1.ReplicaSetList */
@@ -482,7 +482,7 @@ export interface StatefulSet {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: StatefulSetSpec;
+  readonly spec: StatefulSetSpec;
   readonly status?: StatefulSetStatus;
 }
 
@@ -491,8 +491,8 @@ export interface StatefulSetCondition {
   readonly lastTransitionTime?: string;
   readonly message?: string;
   readonly reason?: string;
-  readonly status: string;
-  readonly type: string;
+  readonly status?: string;
+  readonly type?: string;
 }
 
 /** api.apps.v1.StatefulSetList */
@@ -3356,7 +3356,7 @@ export interface FlowSchema {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: FlowSchemaSpec;
+  readonly spec: FlowSchemaSpec;
   readonly status?: FlowSchemaStatus;
 }
 
@@ -3366,7 +3366,7 @@ export interface FlowSchemaCondition {
   readonly message?: string;
   readonly reason?: string;
   readonly status?: string;
-  readonly type?: string;
+  readonly type: string;
 }
 
 /** api.flowcontrol.v1.FlowSchemaList */
@@ -3405,7 +3405,7 @@ export interface LimitResponse {
 export interface LimitedPriorityLevelConfiguration {
   readonly borrowingLimitPercent?: number;
   readonly lendablePercent?: number;
-  readonly limitResponse?: LimitResponse;
+  readonly limitResponse: LimitResponse;
   readonly nominalConcurrencyShares?: number;
 }
 
@@ -3427,7 +3427,7 @@ export interface PriorityLevelConfiguration {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec?: PriorityLevelConfigurationSpec;
+  readonly spec: PriorityLevelConfigurationSpec;
   readonly status?: PriorityLevelConfigurationStatus;
 }
 
@@ -3437,7 +3437,7 @@ export interface PriorityLevelConfigurationCondition {
   readonly message?: string;
   readonly reason?: string;
   readonly status?: string;
-  readonly type?: string;
+  readonly type: string;
 }
 
 /** api.flowcontrol.v1.PriorityLevelConfigurationList */
@@ -4022,7 +4022,7 @@ export interface DeviceClass {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec: DeviceClassSpec;
+  readonly spec?: DeviceClassSpec;
 }
 
 /** api.resource.v1.DeviceClassConfiguration */
@@ -4205,7 +4205,7 @@ export interface ResourceV1ResourceClaim {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec: ResourceClaimSpec;
+  readonly spec?: ResourceClaimSpec;
   readonly status?: ResourceClaimStatus;
 }
 
@@ -4242,7 +4242,7 @@ export interface ResourceClaimTemplate {
   readonly apiVersion?: string;
   readonly kind?: string;
   readonly metadata?: ObjectMeta;
-  readonly spec: ResourceClaimTemplateSpec;
+  readonly spec?: ResourceClaimTemplateSpec;
 }
 
 /** api.resource.v1.ResourceClaimTemplateList */
@@ -4256,7 +4256,7 @@ export interface ResourceClaimTemplateList {
 /** api.resource.v1.ResourceClaimTemplateSpec */
 export interface ResourceClaimTemplateSpec {
   readonly metadata?: ObjectMeta;
-  readonly spec: ResourceClaimSpec;
+  readonly spec?: ResourceClaimSpec;
 }
 
 /** api.resource.v1.ResourcePool */

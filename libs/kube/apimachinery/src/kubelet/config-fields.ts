@@ -3,6 +3,7 @@
 import { parseDurationMs } from "@triarch/base";
 import type { JsonObject, JsonValue } from "../json.ts";
 import { isObject } from "../meta/mutable.ts";
+import { componentPorts } from "../net/ports.ts";
 
 /** Of the flag `eviction-hard`. */
 export const defaultEvictionThresholds =
@@ -109,7 +110,7 @@ export const kubeletStatedFields = new Map<string, readonly unknown[]>([
   ["failCgroupV1", [false]],
   ["failSwapOn", [false]],
   ["healthzBindAddress", ["127.0.0.1"]],
-  ["healthzPort", [10_248]],
+  ["healthzPort", [componentPorts.kubeletHealth]],
   ["localStorageCapacityIsolation", [true]],
   ["memoryManagerPolicy", ["None"]],
   ["memoryReservationPolicy", ["None"]],

@@ -103,8 +103,7 @@ export function noUniqueName(resource: ResourceName, name: string): FailureStatu
   return failure(409, "AlreadyExists", message, { ...taken.details, retryAfterSeconds: 1 });
 }
 
-export const modifiedText =
-  "the object has been modified; please apply your changes to the latest version and try again";
+const modifiedText = "the object has been modified; please apply your changes to the latest version and try again";
 
 export function conflict(resource: ResourceName, name: string, why: string = modifiedText): FailureStatus {
   const details = detailsOf(name, resource.group, resource.resource);

@@ -1,5 +1,6 @@
 // Where a host is in a cluster that spans sites, and what it publishes for the WireGuard mesh.
 import { canonicalAddress, containsAddress } from "./ip.ts";
+import { isPort } from "./ports.ts";
 
 /**
  * An agent behind a router takes its address from this reserved range. The address of its interface would not do: it
@@ -65,10 +66,6 @@ export function parseWireGuardRecord(value: unknown): WireGuardRecord | undefine
 
 function isAddress(value: unknown): value is string {
   return typeof value === "string" && canonicalAddress(value) === value;
-}
-
-function isPort(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= 65_535;
 }
 
 function isPortList(value: unknown): value is readonly number[] {

@@ -38,14 +38,37 @@ export function parseFieldSelector(
     if (!supported.includes(field)) throw new SelectorError(unsupportedText(field, isCustom ? [] : supported));
     return { ...requirement, field };
   });
+  const byField = constraintsOf(requirements);
+  const constraints = [...byField.values()];
   return {
     requirements,
     matchesEverything: requirements.length === 0,
     matches: (fields) =>
-      requirements.every(({ field, operator, value }) => ((fields[field] ?? "") === value) === (operator === "=")),
-    exactly: (field) =>
-      requirements.find((requirement) => requirement.field === field && requirement.operator === "=")?.value,
+      constraints.every(({ field, equal, excluded }) => {
+        const value = fields[field] ?? "";
+        return !excluded.has(value) && equal.every((wanted) => wanted === value);
+      }),
+    exactly: (field) => byField.get(field)?.equal[0],
   };
+}
+
+/** All requirements on one field. A kind has few fields, so a match costs the same for any number of terms. */
+interface Constraint {
+  readonly field: string;
+  /** No other value equals the first, so no match gets past the second. */
+  readonly equal: string[];
+  readonly excluded: Set<string>;
+}
+
+function constraintsOf(requirements: readonly FieldRequirement[]): ReadonlyMap<string, Constraint> {
+  const byField = new Map<string, Constraint>();
+  for (const { field, operator, value } of requirements) {
+    const constraint = byField.get(field) ?? { field, equal: [], excluded: new Set() };
+    byField.set(field, constraint);
+    if (operator === "!=") constraint.excluded.add(value);
+    else if (constraint.equal[0] !== value) constraint.equal.push(value);
+  }
+  return byField;
 }
 
 /**

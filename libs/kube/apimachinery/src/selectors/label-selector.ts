@@ -4,6 +4,7 @@ import { lookupTable } from "@triarch/base";
 import type { LabelSelector } from "../generated/types.generated.ts";
 import { fieldErrorText, invalid, type FieldError } from "../meta/field-error.ts";
 import { labelKey, labelValue } from "../meta/names.ts";
+import { integerPattern, LabelIndex } from "./label-index.ts";
 import { labelTokens, type LabelToken } from "./label-lexer.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -26,15 +27,18 @@ export interface LabelMatcher {
   readonly requirements: readonly LabelRequirement[];
   /** True for the empty selector: every object matches. */
   readonly matchesEverything: boolean;
+  /** The number of distinct keys. */
+  readonly keyCount: number;
+  /** Cost: O(min(keys, labels)). */
   matches(labels: Labels | undefined): boolean;
   /** Returns the canonical form, sorted by key, as it appears in a Scale's status. */
   toString(): string;
 }
 
-export const everything: LabelMatcher = compile([]);
-export const nothing: LabelMatcher = {
+const nothing: LabelMatcher = {
   requirements: [],
   matchesEverything: false,
+  keyCount: 0,
   matches: () => false,
   toString: () => "",
 };
@@ -78,42 +82,16 @@ const objectOperators: Readonly<Record<string, LabelOperator>> = lookupTable({
 });
 
 function compile(requirements: readonly LabelRequirement[]): LabelMatcher {
-  const tests = requirements.map(compileRequirement);
-  const sorted = [...requirements].sort((left, right) => (left.key < right.key ? -1 : left.key > right.key ? 1 : 0));
+  const index = new LabelIndex(requirements);
+  const byKey = (left: LabelRequirement, right: LabelRequirement): number =>
+    left.key < right.key ? -1 : left.key > right.key ? 1 : 0;
   return {
     requirements,
     matchesEverything: requirements.length === 0,
-    matches: (labels = {}) => tests.every((test) => test(labels)),
-    toString: () => sorted.map(requirementText).join(","),
+    keyCount: index.keyCount,
+    matches: (labels = {}) => index.matches(labels),
+    toString: () => requirements.toSorted(byKey).map(requirementText).join(","),
   };
-}
-
-function compileRequirement({ key, operator, values }: LabelRequirement): (labels: Labels) => boolean {
-  const first = values[0] ?? "";
-  switch (operator) {
-    case "=":
-    case "==":
-      return (labels) => Object.hasOwn(labels, key) && labels[key] === first;
-    case "!=":
-      return (labels) => !Object.hasOwn(labels, key) || labels[key] !== first;
-    case "in":
-      return (labels) => Object.hasOwn(labels, key) && values.includes(labels[key] as string);
-    case "notin":
-      return (labels) => !Object.hasOwn(labels, key) || !values.includes(labels[key] as string);
-    case "exists":
-      return (labels) => Object.hasOwn(labels, key);
-    case "!":
-      return (labels) => !Object.hasOwn(labels, key);
-    case "gt":
-    case "lt": {
-      const bound = BigInt(first);
-      return (labels) => {
-        const value = Object.hasOwn(labels, key) ? (labels[key] as string) : "";
-        if (!integerPattern.test(value)) return false;
-        return operator === "gt" ? BigInt(value) > bound : BigInt(value) < bound;
-      };
-    }
-  }
 }
 
 function requirementText({ key, operator, values }: LabelRequirement): string {
@@ -133,9 +111,6 @@ function requirementText({ key, operator, values }: LabelRequirement): string {
       return `${key}${operator}${values[0] ?? ""}`;
   }
 }
-
-/** One optional sign and digits, within Go's int64. */
-const integerPattern = /^-?\d{1,18}$/;
 
 function requirement(key: string, operator: LabelOperator, given: readonly string[]): LabelRequirement {
   const values = [...new Set(given)].sort();

@@ -24,6 +24,9 @@ export const volumeDirectory = {
   completeReport: "all",
 } as const;
 
+/** On a `local` or `hostPath` PersistentVolume that a move has brought: an empty directory is not its data. */
+export const expectsFilesAnnotation = "triarch.dev/expects-files";
+
 /** Undefined for a volume of an earlier release. A state of a later release permits nothing. */
 export function directoryStateOf({ metadata }: PersistentVolume): "requested" | "expected" | undefined {
   const state = metadata?.annotations?.[volumeDirectory.stateAnnotation];

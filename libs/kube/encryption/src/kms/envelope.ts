@@ -1,7 +1,7 @@
 // Kubernetes' KMS v2 format: `k8s:enc:kms:v2:NAME:` and a protobuf message. That holds a seed, which the plugin has
 // encrypted, and the value under AES-GCM with a key that is derived from the seed and 32 random bytes.
 import { createHmac, hash, randomBytes } from "node:crypto";
-import { field, message } from "@triarch/local-grpc";
+import { field, message } from "@triarch/protobuf";
 import { ciphers } from "../ciphers.ts";
 import type { KmsProvider } from "../configuration.ts";
 

@@ -1,7 +1,8 @@
 // The three calls of a KMS v2 plugin. Each throws a KmsError that names the plugin.
 import { randomBytes, randomUUID } from "node:crypto";
 import { messageOf } from "@triarch/base";
-import { field, GrpcClient, message, method } from "@triarch/local-grpc";
+import { method, socketClient, type GrpcClient } from "@triarch/grpc";
+import { field, message } from "@triarch/protobuf";
 import type { KmsProvider } from "../configuration.ts";
 import { annotation, KmsError, type Seed, type WrappedSeed, wrappedSeedOf } from "./envelope.ts";
 
@@ -76,7 +77,7 @@ async function withPlugin<T>(
   failure: string,
   use: (client: GrpcClient) => Promise<T>,
 ): Promise<T> {
-  const client = new GrpcClient(endpoint.slice("unix://".length).replace(/^\/@/, "\0"));
+  const client = socketClient(endpoint.slice("unix://".length).replace(/^\/@/, "\0"));
   try {
     return await use(client);
   } catch (cause) {

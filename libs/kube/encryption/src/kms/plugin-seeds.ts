@@ -1,5 +1,5 @@
 // The seeds of one plugin in a server's memory. Reads of known seeds continue while the plugin is down.
-import { type Clock, messageOf } from "@triarch/base";
+import { BoundedMap, type Clock, messageOf } from "@triarch/base";
 import type { KmsProvider } from "../configuration.ts";
 import { KmsError, type Seed, seedId, type WrappedSeed, wrappedSeedOf } from "./envelope.ts";
 import { newSeed, readKeyId, unwrapSeed } from "./plugin-client.ts";
@@ -13,9 +13,9 @@ const retriesPerRefreshMax = 100;
 export class PluginSeeds {
   readonly provider: KmsProvider;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #secrets = new Map<string, Uint8Array>();
+  readonly #secrets = new BoundedMap<string, Uint8Array>(seedsMax);
   /** Only `refresh` tries these again, so that a read does not wait for each of them. */
-  readonly #failed = new Map<string, { readonly wrapped: WrappedSeed; readonly reason: string }>();
+  readonly #failed = new BoundedMap<string, { readonly wrapped: WrappedSeed; readonly reason: string }>(seedsMax);
   #current: { readonly seed: Seed; readonly confirmedAtMs: number } | undefined;
   #outage: string | undefined;
 
@@ -38,7 +38,7 @@ export class PluginSeeds {
       const keyId = await readKeyId(this.provider);
       const seed =
         this.#current !== undefined && keyId === this.keyId ? this.#current.seed : await newSeed(this.provider);
-      remember(this.#secrets, seedId(seed.wrapped), seed.secret);
+      this.#secrets.setNewest(seedId(seed.wrapped), seed.secret);
       this.#current = { seed, confirmedAtMs: this.#clock.monotonicMs() };
       this.#outage = undefined;
     } catch (error) {
@@ -61,10 +61,10 @@ export class PluginSeeds {
     const [id, wrapped] = [seedId(given), wrappedSeedOf(given)];
     try {
       if (this.#outage !== undefined) throw new KmsError(this.#outage);
-      remember(this.#secrets, id, await unwrapSeed(this.provider, wrapped));
+      this.#secrets.setNewest(id, await unwrapSeed(this.provider, wrapped));
       this.#failed.delete(id);
     } catch (error) {
-      remember(this.#failed, id, { wrapped, reason: messageOf(error) });
+      this.#failed.setNewest(id, { wrapped, reason: messageOf(error) });
     }
   }
 
@@ -84,10 +84,4 @@ export class PluginSeeds {
     if (seed !== undefined && this.#clock.monotonicMs() - confirmedAtMs < writableWithoutPluginMs) return seed;
     throw new KmsError(this.#outage ?? `the KMS plugin ${this.provider.name} has not responded`);
   }
-}
-
-function remember<T>(entries: Map<string, T>, id: string, value: T): void {
-  entries.delete(id);
-  entries.set(id, value);
-  if (entries.size > seedsMax) entries.delete(entries.keys().next().value ?? "");
 }

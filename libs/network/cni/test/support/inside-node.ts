@@ -3,7 +3,7 @@
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AddressReservations, PodNetwork, type PodNetworkRequest } from "@triarch/cni";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
+import { runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const stateDir = process.env["STATE_DIR"] ?? "";

@@ -5,7 +5,7 @@ import type { CustomResolver } from "../resolver.ts";
 import { invalid, parseCorefile, type Directive } from "./corefile.ts";
 import { customResolver, type Forward, type ServerBlock } from "./custom-resolver.ts";
 import { parseHosts } from "./hosts.ts";
-import { Patterns, validName, zonesOf, type ParseContext } from "./plugin.ts";
+import { MountedFiles, Patterns, validName, zonesOf, type ParseContext } from "./plugin.ts";
 import { parseRewrite } from "./rewrite.ts";
 import { parseTemplate } from "./template.ts";
 import { parseFile } from "./zone-file.ts";
@@ -31,7 +31,7 @@ export function parseCustomConfig(data: Readonly<Record<string, string>>, cluste
       `${location}: ${name.slice(0, 100)} is not supported, and is ignored; remove it, or install CoreDNS at the cluster's DNS address`,
     );
   };
-  const context = { data, patterns: new Patterns(), ignore };
+  const context = { files: new MountedFiles(data), patterns: new Patterns(), ignore };
   const keys = Object.keys(data).sort();
   const directivesIn = (suffix: string): readonly Directive[] =>
     keys.filter((key) => key.endsWith(suffix)).flatMap((key) => parseCorefile(key, data[key] ?? ""));

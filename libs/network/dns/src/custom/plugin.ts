@@ -11,10 +11,10 @@ import { invalid, type Directive } from "./corefile.ts";
 export type Responder = (question: Question) => Resolution | undefined;
 
 export interface ParseContext {
-  readonly data: Readonly<Record<string, string>>;
   /** Of the server block. */
   readonly zones: readonly string[];
   readonly patterns: Patterns;
+  readonly files: MountedFiles;
   /** Reports a line that has no effect. */
   readonly ignore: (directive: Directive) => void;
 }
@@ -25,6 +25,8 @@ export type Pattern = (name: string) => ReadonlyMap<string, string> | undefined;
 const patternLengthMax = 256;
 /** Of all patterns together. A name costs at most this many steps for each of its characters. */
 const instructionsMax = 2_048;
+/** More than one ConfigMap can list. */
+const zoneRecordsMax = 100_000;
 
 /** Compiles Go's regular expressions for an engine whose time is linear. */
 export class Patterns {
@@ -79,9 +81,42 @@ export function enclosingZones(name: string): readonly string[] {
   return [...labels.map((_, first) => labels.slice(first).join(".")), ""];
 }
 
-/** k3s mounts each key of the ConfigMap as a file. */
-export function mountedFile(directive: Directive, path: string, { data }: ParseContext): { key: string; text: string } {
-  const [, key = ""] = /^(?:\/etc\/coredns\/)?custom\/(.+)$/.exec(path) ?? [];
-  if (Object.hasOwn(data, key)) return { key, text: data[key] ?? "" };
-  throw invalid(directive, `cannot read ${path}; add its content to this ConfigMap, and name /etc/coredns/custom/KEY`);
+export interface MountedFile {
+  readonly key: string;
+  readonly text: string;
+}
+
+/** k3s mounts each key of the ConfigMap as a file. Many blocks may name the same one. */
+export class MountedFiles {
+  readonly #data: Readonly<Record<string, string>>;
+  readonly #parsed = new Map<object, Map<string, unknown>>();
+  #recordCount = 0;
+
+  constructor(data: Readonly<Record<string, string>>) {
+    this.#data = data;
+  }
+
+  /** Calls `parse` once for each file. */
+  read<T>(directive: Directive, path: string, parse: (file: MountedFile) => T): T {
+    const [, key = ""] = /^(?:\/etc\/coredns\/)?custom\/(.+)$/.exec(path) ?? [];
+    if (!Object.hasOwn(this.#data, key))
+      throw invalid(
+        directive,
+        `cannot read ${path}; add its content to this ConfigMap, and name /etc/coredns/custom/KEY`,
+      );
+    const results = this.#parsed.get(parse) ?? new Map<string, unknown>();
+    this.#parsed.set(parse, results);
+    if (!results.has(key)) results.set(key, parse({ key, text: this.#data[key] ?? "" }));
+    return results.get(key) as T;
+  }
+
+  /** The names in a zone file are relative, so each zone that uses it has records of its own. */
+  chargeRecords(directive: Directive, count: number): void {
+    this.#recordCount += count;
+    if (this.#recordCount > zoneRecordsMax)
+      throw invalid(
+        directive,
+        `the zones have more than ${zoneRecordsMax} records together; use rewrite for copies of a zone`,
+      );
+  }
 }

@@ -1,7 +1,7 @@
 // file /etc/coredns/custom/KEY [ZONES...]: a zone file with wildcards, and without delegations or includes.
 import { rcodes } from "../message.ts";
 import { invalid, type Directive } from "./corefile.ts";
-import { enclosingZones, isInZones, mountedFile, zonesOf, type ParseContext, type Responder } from "./plugin.ts";
+import { enclosingZones, isInZones, zonesOf, type MountedFile, type ParseContext, type Responder } from "./plugin.ts";
 import {
   absoluteName,
   defaultTtlSeconds,
@@ -18,15 +18,16 @@ export function parseFile(directive: Directive, context: ParseContext): readonly
   const zones = named.length > 0 ? zonesOf(directive, named) : context.zones;
   if (zones.includes("")) throw invalid(directive, "name the zone after the file, or it would hide every other name");
   for (const line of directive.block) if (line.name !== "reload") context.ignore(line);
-  const file = mountedFile(directive, path, context);
-  return zones.map((zone) => zoneResponder(zone, readRecords(file, zone)));
+  const entries = context.files.read(directive, path, entriesOf);
+  context.files.chargeRecords(directive, zones.length * entries.length);
+  return zones.map((zone) => zoneResponder(zone, readRecords(entries, zone)));
 }
 
-function readRecords({ key, text }: { key: string; text: string }, zone: string): readonly DataRecord[] {
+function readRecords(entries: ReturnType<typeof entriesOf>, zone: string): readonly DataRecord[] {
   const records: DataRecord[] = [];
   let origin = zone;
   let ttl = defaultTtlSeconds;
-  for (const entry of entriesOf(key, text)) {
+  for (const entry of entries) {
     const [first, value = ""] = entry.words;
     const seconds = secondsOf(value);
     if (first === "$ORIGIN") origin = absoluteName(value, origin);
@@ -44,7 +45,7 @@ function readRecords({ key, text }: { key: string; text: string }, zone: string)
 }
 
 /** Parentheses continue an entry over several lines. */
-function entriesOf(key: string, text: string) {
+function entriesOf({ key, text }: MountedFile) {
   const entries: { readonly location: string; readonly hasOwner: boolean; readonly words: string[] }[] = [];
   let isOpen = false;
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {

@@ -1,5 +1,5 @@
 // Calls to a CRI runtime. Each has a timeout.
-import { GrpcClient, grpcCodes, hasGrpcCode, type CallOptions, type Method } from "@triarch/local-grpc";
+import { grpcCodes, hasGrpcCode, type CallOptions, type Method, socketClient, type GrpcClient } from "@triarch/grpc";
 
 const defaultTimeoutMs = 120_000;
 
@@ -17,7 +17,7 @@ export class Connection {
       );
     }
     this.timeoutMs = timeoutMs;
-    this.#client = new GrpcClient(this.socketPath);
+    this.#client = socketClient(this.socketPath);
   }
 
   call<Request, RequestInit, Response, ResponseInit>(

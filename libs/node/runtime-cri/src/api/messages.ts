@@ -1,5 +1,5 @@
+import { field, message } from "@triarch/protobuf";
 // The messages of CRI v1 that several methods share, with only the fields that triarch reads or writes.
-import { field, message } from "@triarch/local-grpc";
 
 const { boolean, integer, integers, list, nested, string, stringMap, strings } = field;
 
@@ -121,6 +121,7 @@ export const sandboxStatus = message({
   state: integer(3),
   createdAtNanos: integer(4),
   network: nested(5, message({ ip: string(1), additionalIps: list(2, message({ ip: string(1) })) })),
+  linux: nested(6, message({ namespaces: nested(1, message({ options: nested(2, namespaceOptions) })) })),
   annotations: stringMap(8),
   runtimeHandler: string(9),
 });

@@ -1,5 +1,6 @@
 // The methods of CRI v1 that triarch calls.
-import { field, message, method, type MessageType } from "@triarch/local-grpc";
+import { method } from "@triarch/grpc";
+import { field, message, type MessageType } from "@triarch/protobuf";
 import {
   containerConfig,
   containerStats,
@@ -66,7 +67,7 @@ export const cri = {
   runSandbox: runtime("RunPodSandbox", message({ config: nested(1, sandboxConfig), handler: string(2) }), created),
   stopSandbox: runtime("StopPodSandbox", byId, empty),
   removeSandbox: runtime("RemovePodSandbox", byId, empty),
-  sandboxStatus: runtime("PodSandboxStatus", byId, message({ status: nested(1, sandboxStatus) })),
+  sandboxStatus: runtime("PodSandboxStatus", byId, message({ status: nested(1, sandboxStatus), info: stringMap(2) })),
   listSandboxes: runtime(
     "ListPodSandbox",
     message({ filter: nested(1, message({ labels: stringMap(3) })) }),

@@ -2,9 +2,8 @@
 import { mkdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { confinedNames } from "@triarch/base";
-import { defaultLogLimits, type LogLimits, type PodIdentity } from "@triarch/cri";
+import { defaultLogLimits, LogLayout, type LogLimits, type PodIdentity, rotatedFile, rotatedLogs } from "@triarch/cri";
 import { systemPlatform } from "@triarch/platform";
-import { LogLayout, rotatedFile, rotatedLogs } from "@triarch/pod-logs/internal";
 import { labelNames, podOf } from "../labels.ts";
 import type { ContainerStatus } from "../records.ts";
 

@@ -2,6 +2,7 @@
 import { open, stat, type FileHandle } from "node:fs/promises";
 import { PassThrough, pipeline, type Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
+import { ignoreMissing } from "@triarch/base";
 import type { LogOptions } from "@triarch/cri";
 import { logFilesOf } from "./log-files.ts";
 import { LogDecoder, newline } from "./log-lines.ts";
@@ -90,8 +91,4 @@ async function seekToTail(files: readonly Cursor[], lines: number): Promise<void
 async function readAt({ handle }: Cursor, offset: number, length: number): Promise<Buffer> {
   const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(length), 0, length, offset);
   return buffer.subarray(0, bytesRead);
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -1,6 +1,6 @@
 // A command without streams, as for probes and hooks.
 import { CommandTimeoutError, type ExecResult } from "@triarch/cri";
-import { grpcCodes, hasGrpcCode } from "@triarch/local-grpc";
+import { grpcCodes, hasGrpcCode } from "@triarch/grpc";
 import type { Connection } from "../api/connection.ts";
 import { cri } from "../api/methods.ts";
 

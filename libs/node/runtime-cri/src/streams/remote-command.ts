@@ -3,7 +3,8 @@
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import type { CommandEnd, ContainerStreams } from "@triarch/cri";
-import type { SpdyStream } from "@triarch/streaming/internal";
+import type { SpdyStream } from "@triarch/streaming";
+import { withoutLateInput } from "./late-input.ts";
 import { openSession, textOf } from "./spdy-session.ts";
 
 interface Status {
@@ -31,13 +32,15 @@ export async function runRemoteCommand(url: string, tty: boolean, streams: Conta
   const session = await openSession(url, "v4.channel.k8s.io", streams.signal);
   const open = (streamtype: string): SpdyStream => session.open({ streamtype });
   const result = textOf(open("error"));
-  const input = wanted.stdin ? open("stdin") : undefined;
-  const outputs = [
-    wanted.stdout ? copyOutput(open("stdout"), streams.stdout) : undefined,
-    wanted.stderr ? copyOutput(open("stderr"), streams.stderr) : undefined,
-  ];
+  const stdin = wanted.stdin ? open("stdin") : undefined;
+  const stdout = wanted.stdout ? open("stdout") : undefined;
+  const stderr = wanted.stderr ? open("stderr") : undefined;
+  const outputs = [stdout && copyOutput(stdout, streams.stdout), stderr && copyOutput(stderr, streams.stderr)];
+  const sources = [stdout, stderr].filter((source) => source !== undefined);
+  const guarded = (stream: SpdyStream): Writable => withoutLateInput(stream, sources, () => session.isClosing());
+  const input = stdin && guarded(stdin);
   if (tty) {
-    const sizes = open("resize");
+    const sizes = guarded(open("resize"));
     streams.onResize(({ width, height }) => void sizes.write(`${JSON.stringify({ Width: width, Height: height })}\n`));
   }
   if (input !== undefined) streams.stdin?.pipe(input);

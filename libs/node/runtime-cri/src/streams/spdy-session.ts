@@ -2,10 +2,14 @@
 import { request as httpRequest } from "node:http";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
-import { SpdyConnection, type SpdyStream } from "@triarch/streaming/internal";
+import { readPastFailedWrites } from "@triarch/net";
+import { SpdyConnection, type SpdyStream } from "@triarch/streaming";
+import { isClosingAtPeer } from "./late-input.ts";
 
 export interface SpdySession {
   open(headers: Readonly<Record<string, string>>): SpdyStream;
+  /** Whether the runtime has closed the connection, and output is still waiting on its side. */
+  isClosing(): Promise<boolean>;
   /** Drops the connection. */
   close(): void;
 }
@@ -16,6 +20,8 @@ const textBytesMax = 16 * 1024;
 /** The session is closed when the signal aborts. */
 export async function openSession(url: string, protocol: string, signal: AbortSignal): Promise<SpdySession> {
   const socket = await upgrade(url, protocol, signal);
+  // The runtime closes the connection when the command exits, whether or not it has read all input.
+  readPastFailedWrites(socket);
   const connection = new SpdyConnection({
     transport: socket,
     role: "client",
@@ -37,6 +43,7 @@ export async function openSession(url: string, protocol: string, signal: AbortSi
       streams.push(stream);
       return stream;
     },
+    isClosing: () => isClosingAtPeer(socket),
     close,
   };
 }

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { dockerClient, localImage } from "@triarch/machine/internal";
+import { dockerClient, localImage } from "@triarch/machine";
 import type { ContainerConfig, ContainerRecord, PodIdentity, SandboxConfig } from "@triarch/cri";
 import { checkStreams } from "./stream-checks.ts";
 import { createDockerRuntime } from "@triarch/runtime-docker";

@@ -145,7 +145,8 @@ export class SpdyConnection {
 
   #abandon(stream: SpdyStream): void {
     if (this.#options.keepsUnread === true) void stream.receive(Buffer.alloc(0), true);
-    else stream.destroy();
+    // kubectl resets each forwarded stream at its end, when a slow pod may not have read all of it.
+    else if (!stream.isComplete) stream.destroy();
   }
 
   #add(id: number, headers: SpdyHeaders): SpdyStream {

@@ -31,6 +31,11 @@ export class SpdyStream extends Duplex {
     this.on("error", () => undefined);
   }
 
+  /** Whether both sides have sent all their data. */
+  get isComplete(): boolean {
+    return this.#finSent && this.#finReceived;
+  }
+
   /** Resolves when the stream can accept more data. */
   async receive(bytes: Buffer, fin: boolean): Promise<void> {
     if (this.destroyed || this.#finReceived) return;
@@ -59,7 +64,7 @@ export class SpdyStream extends Duplex {
 
   override _destroy(error: Error | null, callback: (error?: Error | null) => void): void {
     this._read();
-    this.#wire.forget(this.id, !(this.#finSent && this.#finReceived));
+    this.#wire.forget(this.id, !this.isComplete);
     callback(error);
   }
 }

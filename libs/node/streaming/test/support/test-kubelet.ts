@@ -6,7 +6,7 @@ import type { Duplex } from "node:stream";
 import type { Test } from "tap";
 import { systemTimers } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
-import { silentLogger } from "@triarch/telemetry/internal";
+import { silentLogger } from "@triarch/telemetry";
 import {
   type CommandRequest,
   type CommandStreams,
@@ -14,7 +14,7 @@ import {
   type PortRequest,
   StreamRefused,
   type StreamingServerOptions,
-} from "../../src/internal.ts";
+} from "../../src/index.ts";
 
 export interface TestTarget {
   readonly run?: (request: CommandRequest, streams: CommandStreams) => Promise<{ readonly exitCode: number }>;

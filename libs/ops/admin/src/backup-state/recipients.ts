@@ -1,6 +1,5 @@
 // Which keys open the backups that are written from now on. Pure.
-import type { LeaderRecord, SnapshotSchedule } from "@triarch/backups";
-import { cipherOf, withoutReplacedKeys } from "@triarch/backup-io";
+import { cipherOf, type LeaderRecord, type SnapshotSchedule, withoutReplacedKeys } from "@triarch/backups";
 
 type RecoveryKeyState = NonNullable<LeaderRecord["recoveryKey"]>;
 

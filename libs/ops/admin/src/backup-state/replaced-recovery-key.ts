@@ -1,7 +1,7 @@
 // A command never encrypts for a recovery key that has been replaced.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { withoutReplacedKeys, type RecoveryRecipient } from "@triarch/backup-io";
-import { readKeyring } from "@triarch/host-files/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { withoutReplacedKeys, type RecoveryRecipient } from "@triarch/backups";
+import { readKeyring } from "@triarch/host-files";
 import { messageOf, type Progress } from "@triarch/reporting";
 import { readRecords } from "./records.ts";
 

@@ -1,6 +1,5 @@
 // What the loss of all servers would cost, although nothing is failing. Pure.
-import type { BackupRecords, SnapshotSchedule } from "@triarch/backups";
-import { cipherOf } from "@triarch/backup-io";
+import { type BackupRecords, cipherOf, type SnapshotSchedule } from "@triarch/backups";
 import type { Deployment } from "../deployment/deployment.ts";
 import { replacedKeyRisks } from "./recipients.ts";
 
@@ -43,11 +42,10 @@ function lossRisks(schedule: SnapshotSchedule | undefined, { leader }: Records):
       cipherOf(schedule) === undefined
         ? "the backups restore no Secret, CA or revocation"
         : "only the schedule's own key opens the backups";
-    const precondition = leader?.recoveryKey === undefined ? "; servers of 0.3.0 need `triarch upgrade` first" : "";
     risks.push({
       code: "recoveryKeyNotExported",
       message: `the recovery key has not been exported: if all servers are lost, ${loss}`,
-      remedy: `run \`triarch recovery-key export FILE\`, and keep that file off the servers${precondition}`,
+      remedy: "run `triarch recovery-key export FILE`, and keep that file off the servers",
     });
   }
   if (schedule.s3 === undefined && leader?.isDirectoryRemote !== true) {

@@ -1,10 +1,11 @@
 // What the store records about backups, and what `triarch status` shows of it.
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import {
-  clockSkewMsMax,
-  continuousTargets,
   type BackupPolicy,
   type BackupRecords,
+  cipherOf,
+  clockSkewMsMax,
+  continuousTargets,
   type DestinationRecord,
   type DrillRecord,
   type GapRecord,
@@ -12,7 +13,6 @@ import {
   type LeaderRecord,
   type SnapshotSchedule,
 } from "@triarch/backups";
-import { cipherOf } from "@triarch/backup-io";
 import { durationText } from "@triarch/reporting";
 import { historyRisks, sharingProblems } from "./histories.ts";
 import { recipientsOfBackups } from "./recipients.ts";

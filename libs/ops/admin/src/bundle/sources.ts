@@ -3,10 +3,10 @@
 import { arch, release } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
-import { unitEnvironmentFile } from "@triarch/host/internal";
-import { hostPaths, inspectDataDirectory, secretsKeysName, topologyOf } from "@triarch/host-files/internal";
-import { settingList } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine/internal";
+import { unitEnvironmentFile } from "@triarch/host";
+import { hostPaths, inspectDataDirectory, secretsKeysName, topologyOf } from "@triarch/host-files";
+import { settingList } from "@triarch/plans";
+import { tryCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { diagnoseHost } from "../doctor/diagnose.ts";
 import { statusReader } from "../status/collect.ts";

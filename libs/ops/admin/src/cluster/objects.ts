@@ -1,7 +1,7 @@
-// The Cluster and Host objects. A cluster of 0.2.0 has neither.
-import { ApiError, TransportError, type KubeClient, type KubeObject } from "@triarch/client/internal";
-import type { RolloutStatus } from "@triarch/host-plan";
-import { clusterName, objectRefs, type ClusterObject, type HostStatus } from "@triarch/objects";
+// The Cluster and Host objects. The leader creates them after a cluster's first start.
+import { ApiError, TransportError, type KubeClient, type KubeObject } from "@triarch/client";
+import type { RolloutStatus } from "@triarch/plans";
+import { clusterName, objectRefs, type ClusterObject, type HostStatus } from "@triarch/cluster-api";
 
 export type NamedHostStatus = HostStatus & { readonly name: string };
 

@@ -15,6 +15,7 @@ export interface StatusProblem {
     | "hostDisagrees"
     | "hostFailing"
     | "hostUnregistered"
+    | "versionSkew"
     | "nodeNotReady"
     | "podsWaiting"
     | "machineAwaited"

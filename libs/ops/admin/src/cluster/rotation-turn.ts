@@ -1,11 +1,6 @@
 // The Cluster object holds one rotation at a time. These functions read whose turn it is. Pure.
-import {
-  parseRotationRequest,
-  rotationOperation,
-  type RotationProgress,
-  type RotationRequest,
-} from "@triarch/host-plan";
-import type { ClusterObject } from "@triarch/objects";
+import { parseRotationRequest, rotationOperation, type RotationProgress, type RotationRequest } from "@triarch/plans";
+import type { ClusterObject } from "@triarch/cluster-api";
 
 export function progressOf(object: ClusterObject | undefined): RotationProgress | undefined {
   return object?.status?.operations?.progress[rotationOperation] as RotationProgress | undefined;

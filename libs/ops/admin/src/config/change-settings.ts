@@ -1,12 +1,12 @@
 // `triarch config`: reads the shared settings, changes them, and follows the servers' rollout.
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import {
   differingSettings,
   turnMsMax,
   type RolloutStatus,
   type SettingName,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { hasFailed, OperationError, type Progress } from "@triarch/reporting";
 import { isRollingOut } from "../cluster/objects.ts";
 import { propose, validateProposal, type SettingChanges } from "./proposal.ts";
@@ -74,16 +74,7 @@ async function openSettings(
   cleanup: AsyncDisposableStack,
   signal: AbortSignal | undefined,
 ) {
-  const { reports, outdated } = await deploymentOf(cluster).readReports();
-  if (outdated.length > 0) {
-    throw new OperationError(
-      "unsupported",
-      `shared settings need a newer version than 0.2.0, which still runs on ${outdated.join(", ")}`,
-      {
-        remedy: "upgrade every server, or restart each one with the new flag",
-      },
-    );
-  }
+  const reports = await deploymentOf(cluster).readReports();
   const silent = cluster.servers
     .map(({ name }) => name)
     .filter((name) => !reports.some((report) => report.name === name));

@@ -1,18 +1,18 @@
 // Turns an operator's input into valid shared settings.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { requireSafeKeyChange } from "@triarch/host/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { requireSafeKeyChange } from "@triarch/host";
 import {
   digestOf,
   isDigest,
   packRegistryFile,
   parseSettings,
   requireValidFlags,
-  sharedFileBytesMax,
+  readSettingFile,
   validateSharedSettings,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import {
   isFileSetting,
-  isList,
+  isListSetting,
   setting,
   settingList,
   settingTable,
@@ -20,8 +20,8 @@ import {
   type RolloutStatus,
   type SettingName,
   type SharedSettings,
-} from "@triarch/host-plan";
-import { bytesText, messageOf, OperationError, usageError } from "@triarch/reporting";
+} from "@triarch/plans";
+import { usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { deploymentOf } from "../deployment/deployment.ts";
 
@@ -55,7 +55,7 @@ export async function propose(platform: Platform, base: SharedSettings, changes:
     const values = isFileSetting(name)
       ? await digestsOf(platform, name, given, files)
       : settingList(parseSettings({ [name]: given }, { names: [name], prefix: "", folder: "." }), name);
-    settings[name] = isList(name) ? values : values.join();
+    settings[name] = isListSetting(name) ? values : values.join();
   }
   return { settings: Object.fromEntries(Object.entries(settings).filter(([, value]) => value.length > 0)), files };
 }
@@ -66,27 +66,20 @@ async function digestsOf(
   given: unknown,
   files: Map<string, Uint8Array>,
 ): Promise<string[]> {
-  if (Array.isArray(given) && !isList(name)) throw usageError(`${name} must be a single value`);
+  if (Array.isArray(given) && !isListSetting(name)) throw usageError(`${name} must be a single value`);
   const digests: string[] = [];
   for (const path of [given].flat().filter((value) => value !== "")) {
     if (typeof path !== "string") throw usageError(`${name} must be the path of a file`);
-    const content = isDigest(path) ? undefined : await readSettingFile(platform, name, path);
+    const content = isDigest(path) ? undefined : await contentOf(platform, name, path);
     if (content !== undefined) files.set(digestOf(content), content);
     digests.push(content === undefined ? path : digestOf(content));
   }
   return digests;
 }
 
-async function readSettingFile(platform: Platform, name: SettingName, path: string): Promise<Uint8Array> {
-  const content = await platform.files.readFile(path).catch((cause: unknown) => {
-    throw new OperationError("unreadable", `${name}: cannot read ${path}: ${messageOf(cause)}`, {
-      remedy: "nothing was changed",
-      cause,
-    });
-  });
-  if (name === "private-registry") return packRegistryFile(platform, path, content);
-  if (content.length <= sharedFileBytesMax) return content;
-  throw usageError(`${name}: ${path} is larger than ${bytesText(sharedFileBytesMax)}`, "nothing was changed");
+async function contentOf(platform: Platform, name: SettingName, path: string): Promise<Uint8Array> {
+  const content = await readSettingFile(platform, name, path);
+  return name === "private-registry" ? packRegistryFile(platform, path, content) : content;
 }
 
 /** The servers validate again, so the keys are compared here only if both files can be read. */

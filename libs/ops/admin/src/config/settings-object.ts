@@ -1,10 +1,10 @@
 // Reads and writes the Cluster object while servers restart.
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "@triarch/client/internal";
-import type { RolloutStatus, SharedSettings } from "@triarch/host-plan";
-import { objectRefs, type ClusterObject } from "@triarch/objects";
+import type { KubeClient } from "@triarch/client";
+import type { RolloutStatus, SharedSettings } from "@triarch/plans";
+import { objectRefs, type ClusterObject } from "@triarch/cluster-api";
 import { durationText, messageOf, OperationError } from "@triarch/reporting";
-import type { Platform } from "@triarch/platform";
+import { pollUntil, type Platform } from "@triarch/platform";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
 
 export interface SettingsState {
@@ -47,10 +47,8 @@ export class SettingsObject {
 
   /** Polls until `probe` returns a value, through conflicts and unavailable servers. */
   async until<T>(probe: (state: SettingsState) => Promise<T | undefined>, timeoutMs: number): Promise<T> {
-    const deadlineMs = this.#platform.clock.monotonicMs() + timeoutMs;
-    for (;;) {
-      this.#signal?.throwIfAborted();
-      let failure: OperationError;
+    let failure: unknown;
+    const found = await pollUntil(this.#platform, { timeoutMs, intervalMs: pollMs, signal: this.#signal }, async () => {
       try {
         const state = await this.#readOnce();
         const result = state && (await probe(state));
@@ -63,9 +61,10 @@ export class SettingsObject {
           cause,
         });
       }
-      if (this.#platform.clock.monotonicMs() > deadlineMs) throw failure;
-      await this.#platform.timers.sleep(pollMs);
-    }
+      return undefined;
+    });
+    if (found === undefined) throw failure;
+    return found;
   }
 
   async #readOnce(): Promise<SettingsState | undefined> {
@@ -83,8 +82,8 @@ export function changedMeanwhile(): OperationError {
 }
 
 function noClusterObject(): OperationError {
-  return new OperationError("unsupported", "there is no Cluster object, so the leader probably runs 0.2.0", {
-    remedy: "upgrade every server",
+  return new OperationError("unsupported", "there is no Cluster object yet", {
+    remedy: "see `triarch status`, and repeat the command",
   });
 }
 

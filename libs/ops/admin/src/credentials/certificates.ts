@@ -1,16 +1,16 @@
 // This machine's certificates, and kubeconfigs for users.
-import { InstalledHost, parseServerUrl } from "@triarch/host/internal";
+import { InstalledHost, parseServerUrl } from "@triarch/host";
 import {
   ensureCredentials,
   kubeconfigText,
   requireDataDirectory,
   requireKeyPair,
   topologyOf,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import { usageError } from "@triarch/reporting";
-import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki/internal";
+import { addToLedger, dayMs, issueCertificate, ledgerEntryOf } from "@triarch/pki";
 import type { WithPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 
 /** Replaces every leaf certificate and key of this machine. A running supervisor does it, so that there is one writer. */
 export async function rotateCertificates(dataDir: string, { platform }: WithPlatform): Promise<void> {

@@ -1,6 +1,6 @@
 // The replacement of a recovery key also replaces the key of Secrets.
-import { openCluster, type ClusterTarget } from "@triarch/access/internal";
-import { typedSettings } from "@triarch/host-plan";
+import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
+import { typedSettings } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { rotateKeys, type RotationOptions } from "./rotation.ts";
 

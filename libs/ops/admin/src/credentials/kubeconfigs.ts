@@ -1,7 +1,7 @@
 // Lists, revokes and renews the kubeconfigs that a cluster has handed out. None of it needs a quorum.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { loadKubeconfig } from "@triarch/client/internal";
-import { callPeer, type Renewal } from "@triarch/host/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { loadKubeconfig } from "@triarch/client";
+import { callPeer, type Renewal } from "@triarch/host";
 import { hasFailed, messageOf, OperationError, usageError } from "@triarch/reporting";
 import {
   addToLedger,
@@ -16,9 +16,9 @@ import {
   splitCertificates,
   writePrivateFile,
   type LedgerEntry,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { type RevocationReach } from "../deployment/revocation-reach.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 

@@ -1,14 +1,12 @@
 // Exports the recovery key. The file is on disk before any server forgets the private half, and repeating an
 // interrupted export with the same file finishes it.
 import { dirname, join } from "node:path";
-import type { ClusterConnection } from "@triarch/access/internal";
-import type { DestinationRecord } from "@triarch/backups";
-import { generateAgeKey, readIdentities, recipientsOf, syncPath } from "@triarch/backup-io";
-import { callPeer } from "@triarch/host/internal";
-import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/host-plan";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { type DestinationRecord, generateAgeKey, readIdentities, recipientsOf, syncPath } from "@triarch/backups";
+import { callPeer } from "@triarch/host";
+import { emptyKeyring, withRecoveryKey, type RecoveryKey } from "@triarch/plans";
 import { messageOf, OperationError, usageError } from "@triarch/reporting";
-import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
+import { pollUntil, type Platform } from "@triarch/platform";
 import { deploymentOf } from "../deployment/deployment.ts";
 import { readRecords } from "../backup-state/records.ts";
 import { scheduleReportOf, type ScheduleReport } from "../backup-state/snapshots.ts";
@@ -181,14 +179,13 @@ async function exchange({ platform, servers, adminTls }: ClusterConnection, offe
       );
       merged = withRecoveryKey(merged, key);
     } catch (error) {
-      const isOutdated = error instanceof HttpFailure && error.statusCode === 404;
-      unreached.push(`${name}: ${isOutdated ? "it runs an earlier version" : messageOf(error)}`);
+      unreached.push(`${name}: ${messageOf(error)}`);
     }
   });
   await Promise.all(calls);
   if (unreached.length < servers.length) return { key: merged.recovery, unreached };
   throw new OperationError("unavailable", `no server provides the recovery key: ${unreached.join("; ")}`, {
-    remedy: "start the servers, upgrade those of 0.3.0, and repeat the command",
+    remedy: "start the servers, and repeat the command",
   });
 }
 
@@ -200,17 +197,15 @@ function readBackups(cluster: ClusterConnection): Promise<ScheduleReport | undef
 }
 
 /** @returns undefined after the time limit */
-async function untilBackups(
+function untilBackups(
   cluster: ClusterConnection,
   waitMsMax: number,
   isReached: (report: ScheduleReport) => boolean,
 ): Promise<ScheduleReport | undefined> {
-  const { clock, timers } = cluster.platform;
-  for (const endMs = clock.monotonicMs() + waitMsMax; clock.monotonicMs() < endMs; await timers.sleep(pollMs)) {
+  return pollUntil(cluster.platform, { timeoutMs: waitMsMax, intervalMs: pollMs }, async () => {
     const report = await readBackups(cluster);
-    if (report !== undefined && isReached(report)) return report;
-  }
-  return undefined;
+    return report !== undefined && isReached(report) ? report : undefined;
+  });
 }
 
 function showsKey({ leader }: ScheduleReport, { recipient, identity }: RecoveryKey): boolean {

@@ -1,17 +1,22 @@
 // Requests a rotation of shared keys, and follows it. The servers carry it out, with or without this caller.
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
-import { ApiError, TransportError, type KubeClient } from "@triarch/client/internal";
+import {
+  type ClusterConnection,
+  type ClusterObject,
+  type ClusterTarget,
+  objectRefs,
+  openCluster,
+} from "@triarch/cluster-api";
+import { ApiError, TransportError, type KubeClient } from "@triarch/client";
 import {
   rotatedKeys,
   rotationOperation,
   typedSettings,
   type RotationProgress,
   type RotationRequest,
-} from "@triarch/host-plan";
-import { objectRefs, type ClusterObject } from "@triarch/objects";
+} from "@triarch/plans";
 import { durationText, hasFailed, messageOf, OperationError, usageError, type Progress } from "@triarch/reporting";
-import { mayCrossSign } from "@triarch/pki/internal";
-import type { Platform, WithPlatform } from "@triarch/platform";
+import { mayCrossSign } from "@triarch/pki";
+import { pollUntil, type Platform, type WithPlatform } from "@triarch/platform";
 import { readClusterObject } from "../cluster/objects.ts";
 import { renewKubeconfig } from "./kubeconfigs.ts";
 import { followedRotation, progressOf, requestOf, unfinishedRotation } from "../cluster/rotation-turn.ts";
@@ -76,7 +81,7 @@ export async function rotateKeys(
     const { client } = await connect(platform, target, cleanup);
     const request = { ...wanted, id, keys, stopAfter };
     if (stopAfter !== stops[0]) {
-      await poll(platform, client, { timeoutMs: requestPatienceMs, signal: options.signal }, async (object) =>
+      await untilCluster(platform, client, { timeoutMs: requestPatienceMs, signal: options.signal }, async (object) =>
         (requestOf(object)?.id ?? id) === id ? writeRequest(client, object, request) : object,
       );
     }
@@ -114,7 +119,7 @@ async function requestInTurn(
     await using cleanup = new AsyncDisposableStack();
     // The rotation ahead may replace the credentials, so each attempt reads them again.
     const { cluster, client } = await connect(platform, target, cleanup);
-    const turn = await poll(platform, client, { timeoutMs: requestPatienceMs, signal }, async (object) => {
+    const turn = await untilCluster(platform, client, { timeoutMs: requestPatienceMs, signal }, async (object) => {
       const current = unfinishedRotation(object);
       if (current === undefined) await requireRotatable(cluster, wanted);
       else if (current.keys.join() !== wanted.keys.join()) return { ahead: current };
@@ -141,13 +146,7 @@ function writeRequest(client: KubeClient, object: ClusterObject, request: Rotati
 }
 
 async function requireServers(cluster: ClusterConnection): Promise<void> {
-  const { reports, outdated } = await deploymentOf(cluster).readReports();
-  if (outdated.length > 0)
-    throw new OperationError(
-      "unsupported",
-      `a rotation needs a newer version than 0.2.0, which still runs on ${outdated.join(", ")}`,
-      { remedy: "upgrade every server" },
-    );
+  const reports = await deploymentOf(cluster).readReports();
   if (reports.length === 0)
     throw new OperationError("notRunning", "no server's supervisor responds", { remedy: "see `triarch status`" });
 }
@@ -181,7 +180,7 @@ async function follow(
     isPaused === true && stopAfter !== undefined && (phase === stopAfter || phase === "issue");
   let seen: RotationProgress | undefined;
   const next = (isReached: (state: RotationProgress) => boolean) =>
-    poll(platform, client, { timeoutMs, signal }, async (object) => {
+    untilCluster(platform, client, { timeoutMs, signal }, async (object) => {
       const state = followedRotation(object, id, seen);
       if (state === "replaced")
         throw new OperationError("rejected", "the request has been replaced or dropped", {
@@ -216,16 +215,14 @@ export function describeWait({ waitingFor = [], secrets, phase }: RotationProgre
 }
 
 /** Reads the Cluster object until `probe` returns a value, through conflicts and unavailable servers. */
-async function poll<T>(
+async function untilCluster<T>(
   platform: Platform,
   client: KubeClient,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
   probe: (object: ClusterObject) => Promise<T | undefined>,
 ): Promise<T> {
-  const deadlineMs = platform.clock.monotonicMs() + timeoutMs;
-  for (;;) {
-    signal?.throwIfAborted();
-    let failure: OperationError;
+  let failure: unknown;
+  const found = await pollUntil(platform, { timeoutMs, intervalMs: pollMs, signal }, async () => {
     try {
       const object = await readClusterObject(client);
       // Until the leader has taken the object into this store, it would drop a request as a restored one.
@@ -243,9 +240,10 @@ async function poll<T>(
         cause,
       });
     }
-    if (platform.clock.monotonicMs() > deadlineMs) throw failure;
-    await platform.timers.sleep(pollMs);
-  }
+    return undefined;
+  });
+  if (found === undefined) throw failure;
+  return found;
 }
 
 function stalled(state: RotationProgress | undefined, timeoutMs: number): OperationError {

@@ -1,8 +1,8 @@
 // The state of the encryption of Secrets at rest.
-import { MemberAccess, type ClusterConnection } from "@triarch/access/internal";
-import { countSecretsByKey } from "@triarch/cluster-controllers";
-import { secretsKeysText } from "@triarch/host-files/internal";
-import { typedSettings, type RotationProgress } from "@triarch/host-plan";
+import { MemberAccess, type ClusterConnection } from "@triarch/cluster-api";
+import { countSecretsByKey } from "@triarch/host";
+import { secretsKeysText } from "@triarch/host-files";
+import { typedSettings, type RotationProgress } from "@triarch/plans";
 import { readRotation } from "./rotation.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
@@ -23,7 +23,7 @@ export async function readEncryptionStatus(cluster: ClusterConnection): Promise<
     cluster.etcdTls,
     { platform: cluster.platform },
   );
-  const [{ keys, current }, counts, { reports }, rotation] = await Promise.all([
+  const [{ keys, current }, counts, reports, rotation] = await Promise.all([
     cluster.readSecretsKeys(),
     store.request(countSecretsByKey),
     deploymentOf(cluster).readReports(),

@@ -1,23 +1,11 @@
 // Join tokens, stored as Kubernetes bootstrap token Secrets.
-import { connectWith } from "@triarch/access/internal";
+import { connectWith, formatJoinToken, joinGroup, parseJoinToken } from "@triarch/cluster-api";
 import type { Secret } from "@triarch/apimachinery";
-import {
-  bootstrapSecretName,
-  bootstrapSecretType,
-  bootstrapTokenSecret,
-  generateBootstrapToken,
-} from "@triarch/auth/internal";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { formatJoinToken, joinGroup, parseJoinToken } from "@triarch/enrollment";
-import {
-  ownEndpoint,
-  readTls,
-  requireDataDirectory,
-  usableVirtualIpUrl,
-  type DirectoryOf,
-} from "@triarch/host-files/internal";
-import type { HostRole } from "@triarch/host-plan";
-import { publicKeyPin } from "@triarch/pki/internal";
+import { bootstrapSecretName, bootstrapSecretType, bootstrapTokenSecret, generateBootstrapToken } from "@triarch/auth";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { ownEndpoint, readTls, requireDataDirectory, usableVirtualIpUrl, type DirectoryOf } from "@triarch/host-files";
+import type { HostRole } from "@triarch/plans";
+import { publicKeyPin } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
 
 const namespace = "kube-system";

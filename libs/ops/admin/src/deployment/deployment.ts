@@ -1,8 +1,7 @@
 // What differs between a local cluster, whose hosts share one machine and its files, and an installed one.
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import type { BackupPolicy } from "@triarch/backups";
-import type { ServerEndpoint, SharedSettings } from "@triarch/host-plan";
-import type { DirectReports } from "../cluster/reports.ts";
+import type { HostReport, ServerEndpoint, SharedSettings } from "@triarch/plans";
 import type { RevocationReach } from "./revocation-reach.ts";
 import { installedDeployment } from "./installed.ts";
 import { localDeployment } from "./local.ts";
@@ -18,7 +17,7 @@ export interface Deployment {
   /** The backup policy until one is set. */
   readonly defaultPolicy: () => BackupPolicy | undefined;
   /** What the hosts report directly, which needs no quorum. */
-  readonly readReports: () => Promise<DirectReports>;
+  readonly readReports: () => Promise<readonly HostReport[]>;
   /** @throws OperationError "usage" for a setting that has no meaning here */
   readonly requireSupported: (settings: SharedSettings) => void;
   readonly fetchSharedFile: (digest: string) => Promise<Uint8Array | undefined>;

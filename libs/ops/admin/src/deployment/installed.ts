@@ -1,8 +1,8 @@
 // A cluster of `triarch server` and `triarch agent`, reached through its supervisors' ports.
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import type { BackupPolicy } from "@triarch/backups";
-import { callPeer, type FilesMessage } from "@triarch/host/internal";
-import { typedSettings } from "@triarch/host-plan";
+import { callPeer, type FilesMessage } from "@triarch/host";
+import { typedSettings } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { readServerReports } from "../cluster/reports.ts";
 import { awaitRevocation } from "./revocation-reach.ts";

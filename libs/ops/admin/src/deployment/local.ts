@@ -1,22 +1,17 @@
 // The cluster of `triarch up`: one supervisor runs every host.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { digestOf, localVirtualIpError, SharedFiles, type ClusterPaths } from "@triarch/host-files/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { digestOf, localVirtualIpError, SharedFiles, type ClusterPaths } from "@triarch/host-files";
 import { readMachineReports } from "../cluster/reports.ts";
 import type { Deployment } from "./deployment.ts";
 
 export function localDeployment(cluster: ClusterConnection, paths: ClusterPaths): Deployment {
-  const { platform, servers } = cluster;
+  const { platform } = cluster;
   const files = new SharedFiles(paths.pki, { platform });
   return {
     supervisors: [],
     preparesForLoss: false,
     defaultPolicy: () => undefined,
-    readReports: () =>
-      readMachineReports(
-        platform,
-        paths,
-        servers.map(({ name }) => name),
-      ),
+    readReports: () => readMachineReports(platform, paths),
     requireSupported(settings) {
       if (settings["virtual-ip"] !== undefined) throw localVirtualIpError();
     },

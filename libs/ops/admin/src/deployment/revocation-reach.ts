@@ -1,12 +1,12 @@
 // Waits until every host has confirmed a revocation, and finds out which of the others are off.
 import { once } from "node:events";
-import type { ClusterConnection } from "@triarch/access/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
 import { hostAddresses, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { callPeer, type LedgerResponse } from "@triarch/host/internal";
-import { addressOf, hostPort, typedSettings } from "@triarch/host-plan";
+import { resourceRefs } from "@triarch/client";
+import { callPeer, type LedgerResponse } from "@triarch/host";
+import { addressOf, hostPort, typedSettings } from "@triarch/plans";
 import { isCode } from "@triarch/reporting";
-import { revokedSerials } from "@triarch/pki/internal";
+import { revokedSerials } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 
@@ -74,7 +74,7 @@ async function receiptsAt(
       {},
       { timeoutMs, platform },
     );
-    const { ledger, isInstalled = true, agents = [] } = response;
+    const { ledger, isInstalled, agents } = response;
     const revoked = new Set(revokedSerials(ledger));
     return serials.every((serial) => revoked.has(serial)) ? [{ name, hasRevocations: isInstalled }, ...agents] : [];
   } catch {

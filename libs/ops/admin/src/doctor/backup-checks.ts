@@ -1,6 +1,6 @@
 // What `doctor` says about the backups. They are warnings, because the cluster serves without them.
-import type { ClusterConnection } from "@triarch/access/internal";
-import type { Check } from "@triarch/host/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import type { Check } from "@triarch/host";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { readBackupState } from "../snapshots/schedule.ts";

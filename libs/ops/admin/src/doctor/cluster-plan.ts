@@ -1,6 +1,7 @@
 // What each host tests in `triarch doctor --cluster`, and what the results mean. Pure.
-import { check, type Check, type Probe } from "@triarch/host/internal";
-import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
+import { componentPorts } from "@triarch/apimachinery";
+import { check, type Check, type Probe } from "@triarch/host";
+import { addressOf, type ServerEndpoint } from "@triarch/plans";
 
 export interface ProbedNode {
   readonly name: string;
@@ -23,7 +24,6 @@ export interface PlannedProbe extends Probe {
 }
 
 export const podPort = 8080;
-const proxyHealthPort = 10_256;
 /** In a larger cluster each host tests the nodes that follow it by name, so that every node is still tested. */
 export const nodesPerHostMax = 32;
 
@@ -57,7 +57,7 @@ function nodePort({ name, address }: ProbedNode, port: number): PlannedProbe {
 }
 
 function nodeProbes(node: ProbedNode): PlannedProbe[] {
-  return node.podIp === undefined ? [] : [nodePort(node, proxyHealthPort), ...podProbes(node)];
+  return node.podIp === undefined ? [] : [nodePort(node, componentPorts.proxyHealth), ...podProbes(node)];
 }
 
 function ownPodProbes(name: string, { nodes }: ProbedCluster): PlannedProbe[] {
@@ -94,7 +94,10 @@ export function pairChecks(
     const problems: (readonly [problem: string, remedy: string])[] = [];
     const ports = failed.filter(({ subject }) => subject === "port").map(({ port }) => `${port}/tcp`);
     if (ports.length > 0)
-      problems.push([`cannot connect to ${ports.join(", ")}`, `check that ${target} runs, and its firewall`]);
+      problems.push([
+        `cannot connect to ${ports.join(", ")}`,
+        `check that ${target} runs, and its firewall; \`triarch doctor\` there detects NAT`,
+      ]);
     if (failed.some(({ subject, kind }) => subject === "pod" && kind === "connect")) {
       const remedy = isOwnNode
         ? "its own firewall drops the packets; run `triarch doctor` there"

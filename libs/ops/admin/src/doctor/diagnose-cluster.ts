@@ -1,14 +1,13 @@
 // Tests each pair of hosts: servers through their supervisors, and workers through two short-lived pods each.
 import { isIP } from "node:net";
-import { MemberAccess, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { MemberAccess, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
 import { hostAddresses, type Node, type Pod } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host/internal";
-import { tunnelPortOf } from "@triarch/host-files/internal";
-import { memberEndpoint, typedSettings, type ServerEndpoint } from "@triarch/host-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { advisory, callPeer, check, runProbes, type Check, type ProbesResponse } from "@triarch/host";
+import { tunnelPortOf } from "@triarch/host-files";
+import { memberEndpoint, typedSettings, type ServerEndpoint } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
 import {
   clockCheck,
   pairChecks,
@@ -182,8 +181,6 @@ async function checkServer(
     });
     return [clock, ...pairChecks(name, probes, (await call({ probes })).passed, probed)];
   } catch (error) {
-    if (error instanceof HttpFailure && error.statusCode === 404)
-      return [advisory(check(name, false, "not tested, because it runs an older version", "upgrade it"))];
     return [check(name, false, messageOf(error), "run `triarch doctor` there")];
   }
 }

@@ -1,5 +1,5 @@
 // Checks a host before it joins, or diagnoses one that has.
-import { openAdminAccess } from "@triarch/access/internal";
+import { openAdminAccess } from "@triarch/cluster-api";
 import {
   advisory,
   check,
@@ -17,7 +17,7 @@ import {
   withDetectedRuntime,
   type Check,
   type ProbeResults,
-} from "@triarch/host/internal";
+} from "@triarch/host";
 import {
   certificateStates,
   hasWorker,
@@ -27,13 +27,13 @@ import {
   type HostOutline,
   type SupervisedDirectory,
   startCommands,
-} from "@triarch/host-files/internal";
-import type { HostRole, Settings } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import type { HostRole, Settings } from "@triarch/plans";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { checkBackups } from "./backup-checks.ts";
 import { listReachable, type Reachable } from "./reachable.ts";
-import { checkServers, probeInbound } from "./server-checks.ts";
+import { checkNat, checkServers, probeInbound } from "./server-checks.ts";
 
 /** What a host that has not joined yet is to become. Without a role: a server with a worker. */
 export interface IntendedHost {
@@ -135,8 +135,9 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
     checks.push(...(await checkBackups(platform, () => openAdminAccess(root, { platform }))));
   const { spec } = directory;
   const runsPods = processes !== undefined && hasWorker(spec) && managesNetwork(spec);
-  const [servers, inbound, podPaths] = await Promise.all([
+  const [servers, nat, inbound, podPaths] = await Promise.all([
     checkServers(platform, directory),
+    checkNat(platform, directory),
     processes && probeInbound(platform, directory),
     runsPods ? probePods(platform, spec) : {},
   ]);
@@ -148,6 +149,7 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
     ...checkPodPaths(podPaths),
     ...(inbound === undefined ? [] : [inbound.check]),
     ...servers,
+    ...nat,
   );
   return { checks, reachable: processes && (await listReachable(platform, directory, processes, inbound?.ports)) };
 }

@@ -1,8 +1,8 @@
 // The pods of `triarch doctor --cluster`. They report in their termination message, so no kubelet port is needed.
 import type { Pod } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { downloadBytes, downloadPath } from "@triarch/host/internal";
-import { hostPort } from "@triarch/host-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { downloadBytes, downloadPath } from "@triarch/host";
+import { hostPort } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { podPort, type PlannedProbe } from "./cluster-plan.ts";
 

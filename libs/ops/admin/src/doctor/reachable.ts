@@ -2,17 +2,17 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { containsAddress } from "@triarch/apimachinery";
-import { isProxy } from "@triarch/host/internal";
+import { isProxy } from "@triarch/host";
 import {
   managesNetwork,
   tunnelPortOf,
   usesWireGuard,
   topologyOf,
   type DirectoryOf,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { readJson, supervisorFiles, type ProcessStatus, type SupervisorState } from "@triarch/supervisor/internal";
+import { readJson, supervisorFiles, type ProcessStatus, type SupervisorState } from "@triarch/supervisor";
 import { listeningSockets, socketInodesOf } from "./listening-sockets.ts";
 import { listByAddress, type AddressList, type Frontend, type OwnListener } from "./reachable-plan.ts";
 

@@ -1,21 +1,22 @@
 // Real connections between this host and the other servers, in both directions.
 import { join } from "node:path";
-import { supervisorUrl } from "@triarch/enrollment";
+import { supervisorUrl } from "@triarch/cluster-api";
 import {
   advisory,
   callPeer,
   check,
+  detectNat,
   discoverCa,
   inboundPorts,
   runProbes,
   type Check,
   type Probe,
   type ProbesResponse,
-} from "@triarch/host/internal";
-import { isListening, readTls, type DirectoryOf } from "@triarch/host-files/internal";
-import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
+} from "@triarch/host";
+import { isListening, readTls, type DirectoryOf } from "@triarch/host-files";
+import { addressOf, type ServerEndpoint } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
-import { publicKeyPin } from "@triarch/pki/internal";
+import { publicKeyPin } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { losesLargePackets } from "./path-mtu.ts";
 
@@ -42,6 +43,14 @@ export function checkServers(platform: Platform, directory: HostDirectory): Prom
       return check(checked.name, false, problem, remedy);
     }),
   );
+}
+
+/** Nothing unless the host is behind NAT. The other hosts see only that its ports are closed. */
+export async function checkNat(platform: Platform, { spec, paths }: HostDirectory): Promise<readonly Check[]> {
+  // `checkServers` reports a missing CA.
+  const caPem = await platform.files.readFile(join(paths.pki, "ca.crt"), "utf8").catch(() => "");
+  const nat = await detectNat(platform, spec, { ...spec, caPem, hasJoined: true });
+  return nat === undefined ? [] : [advisory(check("NAT", false, nat.message, nat.remedy))];
 }
 
 function otherServers({ spec }: HostDirectory): readonly ServerEndpoint[] {

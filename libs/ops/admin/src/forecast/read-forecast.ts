@@ -1,5 +1,5 @@
 // Copies from a cluster what a forecast needs. It writes nothing.
-import { ifExists, type ClusterConnection } from "@triarch/access/internal";
+import { ifExists, type ClusterConnection } from "@triarch/cluster-api";
 import {
   guardNamespace,
   rosterName,
@@ -14,17 +14,11 @@ import {
   type StatefulSet,
   type ValidatingWebhookConfiguration,
 } from "@triarch/apimachinery";
-import {
-  resourceRefs,
-  type KubeClient,
-  type KubeObject,
-  type ListOptions,
-  type ResourceRef,
-} from "@triarch/client/internal";
+import { resourceRefs, type KubeClient, type KubeObject, type ListOptions, type ResourceRef } from "@triarch/client";
 import { guardLabel, guardRecordOf, rosterOf } from "@triarch/failover";
 import { configMapsOf, forecast, summaryLine, type ClusterState, type Forecast, type Owner } from "@triarch/forecast";
-import { nodeFailoverMs } from "@triarch/host-files/internal";
-import { settingList, type Settings } from "@triarch/host-plan";
+import { nodeFailoverMs } from "@triarch/host-files";
+import { settingList, type Settings } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { readClusterObject, readHosts } from "../cluster/objects.ts";
 import { queryMembers } from "../status/members.ts";

@@ -1,6 +1,6 @@
 // `triarch host confirm-off`: the operator's statement that a machine is off, for one that no taint can reach (ADR 23).
-import type { ClusterConnection } from "@triarch/access/internal";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { holderLeaseKey, podKeyOf } from "@triarch/failover";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";

@@ -1,6 +1,6 @@
 // Cordons and drains a node as kubectl does, with the caller's own permissions.
-import { evictPods, hasStatus } from "@triarch/access/internal";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { evictPods, hasStatus } from "@triarch/cluster-api";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { durationText, OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
 import type { MaintenanceOptions } from "./maintenance.ts";

@@ -1,9 +1,8 @@
 // Writes the requests of upgrades and maintenance to the Cluster object, and reads their progress while servers restart.
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterConnection } from "@triarch/access/internal";
-import type { BalancedKubeClient, KubeClient } from "@triarch/client/internal";
-import { lifecycleProgress, type LifecycleProgress } from "@triarch/host-plan";
-import { objectRefs, type ClusterObject } from "@triarch/objects";
+import { type ClusterConnection, type ClusterObject, objectRefs } from "@triarch/cluster-api";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client";
+import { lifecycleProgress, type LifecycleProgress } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
@@ -59,7 +58,7 @@ export class LifecycleObject implements AsyncDisposable {
   ): Promise<T> {
     for (let workedAtMs = this.#platform.clock.monotonicMs(); ; await this.#platform.timers.sleep(pollMs)) {
       this.#signal?.throwIfAborted();
-      let problem = "no server runs operations; the leader probably runs an older version";
+      let problem = "no server runs operations";
       try {
         const object = await readClusterObject(this.#client);
         if (object?.status?.operations !== undefined) {

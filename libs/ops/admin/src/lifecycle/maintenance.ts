@@ -1,6 +1,6 @@
 // `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/host-plan";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/plans";
 import { durationText, OperationError, type Progress } from "@triarch/reporting";
 import { readHosts } from "../cluster/objects.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";

@@ -16,7 +16,10 @@ export function rollbackObstacle(resource: ResourceInfo, object: JsonObject): Ro
   if (isHarmless(kind, object)) return undefined;
   const isNewKind = isAddedResource(resource);
   const fields = isNewKind ? [] : newFieldUses(resource.typeName, object);
-  if (!isNewKind && fields.length === 0) return undefined;
+  return isNewKind || fields.length > 0 ? obstacleOf(kind, object, fields) : undefined;
+}
+
+export function obstacleOf(kind: string, object: JsonObject, fields: readonly string[]): RollbackObstacle {
   const metadata = objectAt(object, "metadata");
   return { kind, namespace: textAt(metadata, "namespace"), name: textAt(metadata, "name"), fields };
 }

@@ -1,6 +1,6 @@
 // `triarch upgrade`: reviews the hosts, saves a snapshot, requests the upgrade and follows it. The leader carries it out.
 import { join } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
 import {
   hostsInMaintenance,
   parseUpgradeRequest,
@@ -8,14 +8,13 @@ import {
   type UpgradeProgress,
   type UpgradeRequest,
   type UpgradeReview,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { OperationError, usageError, type Progress } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { readHosts } from "../cluster/objects.ts";
 import { saveSnapshot } from "../snapshots/save.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
 import { readUpgradeHosts } from "./upgrade-hosts.ts";
-import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface UpgradeOptions extends ClusterTarget {
   /** Where the snapshot is saved; false saves none. Default: the server's folder for snapshots. */
@@ -127,11 +126,10 @@ function runningRequest({ object, upgrade }: LifecycleState): UpgradeRequest | u
 
 /** Any finding may come from a report that is older than the installation, so it counts only when it lasts. */
 async function requireReview(cluster: ClusterConnection, object: LifecycleObject): Promise<UpgradeReview> {
-  const { outdated } = await deploymentOf(cluster).readReports();
   const deadlineMs = cluster.platform.clock.monotonicMs() + reportDelayMsMax;
   const review = await object.until(async (state, client) => {
     const { leader = "", operations } = state.object.status ?? {};
-    const hosts = await readUpgradeHosts(client, state, outdated);
+    const hosts = await readUpgradeHosts(client, state);
     const found = reviewUpgrade({ hosts, leader, inMaintenance: hostsInMaintenance(operations) });
     const isClear = found.hosts.length > 0 && found.obstacles.length === 0 && found.skipped.length === 0;
     return isClear || cluster.platform.clock.monotonicMs() > deadlineMs ? found : undefined;

@@ -6,22 +6,22 @@ import {
   openCluster,
   type AccessOptions,
   type ClusterView,
-} from "@triarch/access/internal";
-import type { MasterSpec } from "@triarch/host-files/internal";
+} from "@triarch/cluster-api";
+import type { ServerSpec } from "@triarch/host-files";
 import { OperationError, usageError, type Progress } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/local-cluster";
+import { addLocalMember, removeLocalMember, replaceLocalMember, type LocalCluster } from "@triarch/host";
 import { removeServer } from "./server-members.ts";
 
 export interface MemberChangeOptions extends AccessOptions {
-  /** Of a local master that is started, until the cluster stops. */
+  /** Of a local server that is started, until the cluster stops. */
   readonly logLevel?: string | undefined;
   readonly progress: Progress;
   readonly signal: AbortSignal;
   readonly deleteData?: boolean;
 }
 
-/** Starts another master of a local cluster. */
+/** Starts another server of a local cluster. */
 export async function addMember(
   name: string,
   options: MemberChangeOptions & { readonly promote: boolean },
@@ -51,9 +51,9 @@ export async function removeMember(
   const cluster = options.endpoints === undefined ? await openCluster(options, { platform }) : undefined;
   if (cluster?.directory?.kind === "local") {
     const local = await localCluster(platform, options);
-    const master = findMaster(local, nameOrId);
-    if (master === undefined) await removeBareMember(platform, nameOrId, options);
-    else await removeLocalMember(local, master, { deleteData: options.deleteData === true }, { platform });
+    const server = findServer(local, nameOrId);
+    if (server === undefined) await removeBareMember(platform, nameOrId, options);
+    else await removeLocalMember(local, server, { deleteData: options.deleteData === true }, { platform });
   } else {
     if (options.deleteData === true)
       throw usageError(
@@ -64,7 +64,7 @@ export async function removeMember(
       return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId), options.progress);
     await removeBareMember(platform, nameOrId, options);
   }
-  // The endpoints are read again, without the removed master.
+  // The endpoints are read again, without the removed server.
   return (await MemberAccess.open(options, { platform })).viewAfterChange();
 }
 
@@ -74,20 +74,20 @@ async function removeBareMember(platform: Platform, nameOrId: string, options: A
   await access.remove(findMember(await access.view(), nameOrId).id);
 }
 
-/** Replaces a master of a local cluster with an empty one. */
-export async function replaceMaster(
+/** Replaces a server of a local cluster with an empty one. */
+export async function replaceServer(
   name: string,
   options: MemberChangeOptions,
   { platform }: WithPlatform,
 ): Promise<ClusterView> {
   const cluster = await localCluster(platform, options);
-  const master = findMaster(cluster, name);
-  if (master === undefined) {
+  const server = findServer(cluster, name);
+  if (server === undefined) {
     throw new OperationError("notFound", `there is no server ${name} in this cluster`, {
       remedy: `the servers are ${cluster.spec.masters.map((known) => known.name).join(", ")}`,
     });
   }
-  await replaceLocalMember(cluster, master, { ...options, deleteData: options.deleteData === true }, { platform });
+  await replaceLocalMember(cluster, server, { ...options, deleteData: options.deleteData === true }, { platform });
   return cluster.access.view();
 }
 
@@ -111,6 +111,6 @@ async function localCluster(
   return { spec, paths, access: MemberAccess.of(cluster), progress, signal };
 }
 
-function findMaster({ spec }: LocalCluster, nameOrId: string): MasterSpec | undefined {
+function findServer({ spec }: LocalCluster, nameOrId: string): ServerSpec | undefined {
   return spec.masters.find(({ name, memberId }) => name === nameOrId || memberId === nameOrId);
 }

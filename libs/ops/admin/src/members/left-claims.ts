@@ -1,7 +1,7 @@
 // Names the claims whose data stays on a host that was removed.
 import type { PersistentVolume, PersistentVolumeClaim } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { localClaims } from "@triarch/pool-plan";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { localClaims } from "@triarch/plans";
 
 const claimsNamedMax = 20;
 

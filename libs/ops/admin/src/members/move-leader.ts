@@ -1,5 +1,5 @@
 // Transfers the leadership of the store.
-import { findMember, type ClusterView, type MemberAccess, type MemberView } from "@triarch/access/internal";
+import { findMember, type ClusterView, type MemberAccess, type MemberView } from "@triarch/cluster-api";
 import { OperationError } from "@triarch/reporting";
 
 /** @param nameOrId the next leader; absent: the most up-to-date follower */

@@ -1,12 +1,18 @@
 // Membership changes on a cluster of separate servers. Servers add themselves; only removal is done from another one.
-import { MemberAccess, type ClusterConnection, type ClusterView, type MemberView } from "@triarch/access/internal";
+import {
+  type ClusterConnection,
+  type ClusterView,
+  MemberAccess,
+  type MemberView,
+  recordOf,
+  recordSecret,
+} from "@triarch/cluster-api";
 import type { Secret } from "@triarch/apimachinery";
-import { hostRecordName, revokedRecord } from "@triarch/auth/internal";
+import { hostRecordName, revokedRecord } from "@triarch/auth";
 import { retry, type RetryPolicy, type Timers } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { recordOf, recordSecret } from "@triarch/enrollment";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { OperationError, type Progress } from "@triarch/reporting";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { ignoreNotFound, isTransient } from "../cluster/objects.ts";
 import { leftClaimsNote } from "./left-claims.ts";
 

@@ -1,5 +1,5 @@
 // Has the product's own parsers decide which translated settings stay. What they reject has no equivalent.
-import { mergeSettings, parseSettings, requireValidFlags } from "@triarch/host-files/internal";
+import { mergeSettings, parseSettings, requireValidFlags, SettingError, type Culprit } from "@triarch/host-files";
 import {
   flagsByName,
   isExtraFlagSetting,
@@ -8,11 +8,11 @@ import {
   settingNames,
   type Settings,
   settingTable,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { noEquivalent, note, type Outcome, type SettingOutcome, settingsOf } from "@triarch/migration";
 import { hasFailed } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import type { Translation } from "@triarch/recovery/internal";
+import type { Translation } from "@triarch/recovery";
 
 interface KeyRemark {
   /** In the old configuration. */
@@ -91,7 +91,7 @@ function withoutMachine(outcome: Outcome): Outcome {
 }
 
 /**
- * Each round takes out the value that the message names, so there are at most as many rounds as values.
+ * Each round takes out the value that the error names, so there are at most as many rounds as values.
  * @param only the setting whose values can be at fault
  */
 async function withoutRejected(
@@ -109,7 +109,8 @@ async function withoutRejected(
       const candidates = outcomes
         .filter((outcome) => outcome.kind === "setting")
         .filter(({ name, value }) => value !== "" && (only === undefined ? !isExtraFlagSetting(name) : name === only));
-      const culprit = culpritOf(candidates, error.message);
+      const isTyped = error instanceof SettingError;
+      const culprit = isTyped ? settingAtFault(candidates, error.culprit) : flagAtFault(candidates, error.message);
       if (culprit === undefined) throw error;
       const reason = withoutValue(error.message, culprit);
       outcomes = outcomes.map((outcome) => (outcome === culprit ? noEquivalent(culprit.key, reason) : outcome));
@@ -117,20 +118,20 @@ async function withoutRejected(
   }
 }
 
-function culpritOf(candidates: readonly SettingOutcome[], message: string): SettingOutcome | undefined {
-  const words = message.match(/[A-Za-z][\w-]*/g)?.map((word) => word.toLowerCase()) ?? [];
-  const named = (word: string) => candidates.filter((candidate) => flagOf(candidate) === word);
-  const quoted = candidates.filter(({ value }) => words.includes(value.toLowerCase()));
-  // A message about a group of settings, such as OIDC's, may name only one that is missing.
-  const related = candidates.filter((candidate) => words.includes(flagOf(candidate).split("-")[0] ?? ""));
-  const first = words.map(named).find((found) => found.length > 0) ?? [];
-  return (
-    first.findLast((candidate) => quoted.includes(candidate)) ?? first.at(-1) ?? related.at(-1) ?? candidates.at(-1)
-  );
+function settingAtFault(candidates: readonly SettingOutcome[], { names, item }: Culprit): SettingOutcome | undefined {
+  const named = names.map((name) => candidates.filter((candidate) => candidate.name === name));
+  const first = named.find((found) => found.length > 0) ?? [];
+  return first.findLast(({ value }) => value === item) ?? first.at(-1) ?? candidates.at(-1);
 }
 
-function flagOf({ name, value }: SettingOutcome): string {
-  return isExtraFlagSetting(name) ? ([...flagsByName([value]).keys()][0] ?? "").toLowerCase() : name;
+/** A component checks its flags in a process of its own, whose parser gives only a message. */
+function flagAtFault(candidates: readonly SettingOutcome[], message: string): SettingOutcome | undefined {
+  const words = message.match(/[A-Za-z][\w-]*/g)?.map((word) => word.toLowerCase()) ?? [];
+  const flagOf = ({ value }: SettingOutcome): string => ([...flagsByName([value]).keys()][0] ?? "").toLowerCase();
+  const named = words.map((word) => candidates.findLast((candidate) => flagOf(candidate) === word));
+  // A message about a group of flags may name only one that is missing.
+  const related = candidates.findLast((candidate) => words.includes(flagOf(candidate).split("-")[0] ?? ""));
+  return named.find((found) => found !== undefined) ?? related ?? candidates.at(-1);
 }
 
 /** An unknown flag is quoted with its value, which may be a secret. */

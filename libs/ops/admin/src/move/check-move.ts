@@ -1,9 +1,9 @@
 // Reads a cluster of k3s or kubeadm and its configuration, and says what a move to triarch makes of them. It only reads.
-import { controlPlanePorts } from "@triarch/host-files/internal";
+import { controlPlanePorts } from "@triarch/host-files";
 import { checkObjects, Inventory, isObstacle, type ObjectVerdict, type Unseen, verdictsOf } from "@triarch/migration";
 import { usageError } from "@triarch/reporting";
 import type { Abortable, WithPlatform } from "@triarch/platform";
-import type { ObjectSourceOptions } from "@triarch/recovery/internal";
+import type { ObjectSourceOptions } from "@triarch/recovery";
 import { acceptedConfiguration, type Configuration } from "./accepted-configuration.ts";
 import { readCluster } from "./read-cluster.ts";
 import { type ConfigurationFiles, readConfigurationFiles, withCluster, withoutCluster } from "./read-configuration.ts";

@@ -1,8 +1,8 @@
 // What the nodes' DNS server makes of CoreDNS's configuration.
 import type { ConfigMap } from "@triarch/apimachinery";
 import { type Directive, ForwardingConfigError, loadCustomConfig, parseCorefile } from "@triarch/dns";
-import { serviceAddress } from "@triarch/host-files/internal";
-import { setting, type Settings } from "@triarch/host-plan";
+import { serviceAddress } from "@triarch/host-files";
+import { setting, type Settings } from "@triarch/plans";
 import type { Finding, Inventory } from "@triarch/migration";
 
 const namespace = "kube-system";

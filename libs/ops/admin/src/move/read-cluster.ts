@@ -11,11 +11,11 @@ import {
   loadKubeconfig,
   type ResourceRef,
   TransportError,
-} from "@triarch/client/internal";
+} from "@triarch/client";
 import { checkedNamespace, isChecked, type SourceObject, sourceObject, type Unseen } from "@triarch/migration";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Abortable, WithPlatform } from "@triarch/platform";
-import { qualifiedName } from "@triarch/recovery/internal";
+import { qualifiedName } from "@triarch/recovery";
 import { type SourceCluster, unseen, unseenSecrets } from "./source-cluster.ts";
 
 const requestsInFlightMax = 4;

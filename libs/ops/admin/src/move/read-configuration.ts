@@ -1,7 +1,7 @@
 // Reads the configuration of k3s or kubeadm from its files, or else from the cluster.
 import { basename, dirname, join, resolve } from "node:path";
 import { decodeText } from "@triarch/base";
-import { ConfigFileError, readYamlFile } from "@triarch/config-file/internal";
+import { ConfigFileError, readUserFile, readYamlFile } from "@triarch/config-file";
 import {
   clusterOutcomes,
   effectiveK3sFlags,
@@ -18,7 +18,7 @@ import {
 } from "@triarch/migration";
 import { isCode, OperationError, usageError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { documentsOf, type Translation, translationOfCluster } from "@triarch/recovery/internal";
+import { documentsOf, type Translation, translationOfCluster } from "@triarch/recovery";
 
 const k3sRegistriesFile = "/etc/rancher/k3s/registries.yaml";
 
@@ -110,8 +110,8 @@ async function registriesOutcomes(platform: Platform, file: string): Promise<Out
 }
 
 function readBytes(platform: Platform, file: string): Promise<Uint8Array> {
-  return platform.files.readFile(file).catch((error: unknown) => {
-    throw unreadable(file, error);
+  return readUserFile(file, { platform }).catch((error: ConfigFileError) => {
+    throw error.failure.code === "unreadable" ? unreadable(file, error.cause) : error;
   });
 }
 

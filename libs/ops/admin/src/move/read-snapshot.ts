@@ -14,7 +14,7 @@ import {
   type ObjectSourceOptions,
   openObjects,
   qualifiedName,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { type SourceCluster, unseen, unseenSecrets } from "./source-cluster.ts";
 
 const unseenRows: Unseen = {
@@ -32,10 +32,10 @@ export async function readSnapshot(
   const objects: SourceObject[] = [];
   const findings: Finding[] = [];
   const encrypted = new Map<string, string>();
-  for await (const { key, resource, decode } of snapshot.rows(isWanted)) {
+  for await (const { key, resource, lacksKeys, decode } of snapshot.rows(isWanted)) {
     const object = decode();
     if (typeof object !== "string") objects.push(sourceObject(object));
-    else if (object.startsWith("encrypted at rest")) encrypted.set(qualifiedName(resource), object);
+    else if (lacksKeys) encrypted.set(qualifiedName(resource), object);
     else {
       const [kind, name] = [resource.kind ?? qualifiedName(resource), key.slice(key.lastIndexOf("/") + 1)];
       const reason = `it cannot be read: ${object}; write it again in the old cluster, or restore with --drop-unreadable`;

@@ -1,10 +1,10 @@
 // Learns the current servers with no more than a user's kubeconfig.
 import type { EndpointSlice } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
-import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client/internal";
-import type { ClusterInfo } from "@triarch/enrollment";
-import { callServer } from "@triarch/host/internal";
-import { hostPort } from "@triarch/host-plan";
+import { createKubeClient, resourceRefs, type ClusterAccess } from "@triarch/client";
+import type { ClusterInfo } from "@triarch/cluster-api";
+import { callServer } from "@triarch/host";
+import { hostPort } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
 const timeoutMs = 3_000;

@@ -1,5 +1,5 @@
 // The balancer on a user's own machine. It passes TLS through, so it adds no credentials to a connection.
-import { loadKubeconfig, startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client/internal";
+import { loadKubeconfig, startKubeconfigRelay, type KubeconfigRelay } from "@triarch/client";
 import { isCode, messageOf, OperationError, usageError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { backendsOf, fetchMembers } from "./membership.ts";
@@ -79,7 +79,7 @@ async function followMembers(
   let isFailing = false;
   do {
     try {
-      const healthyFirst = relay.masters().toSorted((left, right) => Number(right.healthy) - Number(left.healthy));
+      const healthyFirst = relay.servers().toSorted((left, right) => Number(right.healthy) - Number(left.healthy));
       members.current = await fetchMembers(
         platform,
         { ...relay.access(), servers: healthyFirst.map(({ url }) => url) },

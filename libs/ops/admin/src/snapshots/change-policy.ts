@@ -1,20 +1,26 @@
 // Changes the backup policy by editing `spec.backup` of the Cluster object, and waits until every server has checked it.
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterConnection } from "@triarch/access/internal";
+import {
+  backupRequestOf,
+  type ClusterConnection,
+  objectRefs,
+  withBackupRequest,
+  withMirroredBackup,
+} from "@triarch/cluster-api";
 import {
   backupKeys,
+  type BackupRecords,
+  cipherOf,
   encodeRecord,
+  type Proposal,
   reviewMsMax,
   specOfPolicy,
-  type BackupRecords,
-  type Proposal,
 } from "@triarch/backups";
-import { cipherOf } from "@triarch/backup-io";
 import { utf8 } from "@triarch/base";
-import { ApiError, type KubeClient } from "@triarch/client/internal";
-import { backupRequestOf, objectRefs, withBackupRequest, withMirroredBackup } from "@triarch/objects";
+import { ApiError, type KubeClient } from "@triarch/client";
+import { pollUntil } from "@triarch/platform";
 import { messageOf, OperationError } from "@triarch/reporting";
-import { newestMember, withMember } from "@triarch/recovery/internal";
+import { newestMember, withMember } from "@triarch/recovery";
 import { isTransient, readClusterObject } from "../cluster/objects.ts";
 import { readRecords } from "../backup-state/records.ts";
 
@@ -53,7 +59,7 @@ export async function changePolicy(
   });
 }
 
-/** Where no leader serves requests, because it has just started or runs an earlier release, the proposal is stored directly. */
+/** Where no leader serves requests, because it has just started, the proposal is stored directly. */
 async function request({ cluster, client, proposal }: Change): Promise<"object" | "store"> {
   const { id, policy, basedOn, namesDirectory = false } = proposal;
   const member = await newestMember(cluster);
@@ -114,17 +120,18 @@ async function until<T>(
   patienceMs: number,
   probe: () => Promise<T | undefined>,
 ): Promise<T> {
-  const { clock, timers } = cluster.platform;
-  for (const endMs = clock.monotonicMs() + patienceMs; ; await timers.sleep(pollMs)) {
+  let failure = "";
+  const found = await pollUntil(cluster.platform, { timeoutMs: patienceMs, intervalMs: pollMs }, async () => {
     if (signal?.aborted === true) throw new OperationError("interrupted", "interrupted", { remedy: mayTakeEffect });
-    let failure = "the leader did not review the policy; it may still run version 0.2.0";
+    failure = "the leader did not review the policy";
     try {
-      const result = await probe();
-      if (result !== undefined) return result;
+      return await probe();
     } catch (error) {
       if (error instanceof ApiError && !isTransient(error)) throw error;
       failure = `the cluster does not respond: ${messageOf(error)}`;
+      return undefined;
     }
-    if (clock.monotonicMs() > endMs) throw new OperationError("timeout", failure, { remedy: mayTakeEffect });
-  }
+  });
+  if (found === undefined) throw new OperationError("timeout", failure, { remedy: mayTakeEffect });
+  return found;
 }

@@ -10,7 +10,7 @@ import {
   type KeyResource,
   type ObjectRow,
   type SnapshotObjects,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 
 export interface Difference {
   readonly change: "added" | "deleted" | "changed";

@@ -1,6 +1,6 @@
 // Lists the scheduled snapshots and the restorable windows: in a folder of this machine, on every server, or in a bucket.
 import { join, resolve } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
 import {
   bucketArchive,
   Catalog,
@@ -8,18 +8,18 @@ import {
   describeRewind,
   historiesOf,
   historyOfSeries,
-  rewindsOf,
+  isS3Url,
   listDirectory,
   type Point,
   type RestorableWindow,
+  rewindsOf,
   type Snapshot,
 } from "@triarch/backups";
-import { isS3Url } from "@triarch/backup-io";
-import { callPeer, type SnapshotsResponse } from "@triarch/host/internal";
+import { callPeer, type SnapshotsResponse } from "@triarch/host";
 import { messageOf, usageError, type Progress } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import { s3Location, type S3Options } from "@triarch/recovery/internal";
-import { HttpFailure } from "@triarch/supervisor/internal";
+import { s3Location, type S3Options } from "@triarch/recovery";
+import { HttpFailure } from "@triarch/supervisor";
 import { readRecords } from "../backup-state/records.ts";
 
 export interface SnapshotListOptions extends S3Options, ClusterTarget {

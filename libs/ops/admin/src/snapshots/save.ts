@@ -1,7 +1,7 @@
 // Saves a verified snapshot of the running cluster to a file or a bucket.
 import type { mkdtempDisposable } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
 import {
   bundleArchive,
   chunksOf,
@@ -15,9 +15,9 @@ import {
   syncPath,
   writeChunks,
   type Chunks,
-} from "@triarch/backup-io";
+} from "@triarch/backups";
 import { snapshotStatus } from "@triarch/bbolt";
-import { checkRestorable } from "@triarch/etcd-server/internal";
+import { checkRestorable } from "@triarch/etcd-server";
 import { bytesText, messageOf, OperationError, usageError, type Progress, type Step } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import {
@@ -29,7 +29,7 @@ import {
   snapshotFailure,
   type S3Options,
   type SourceOptions,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { currentRecipients } from "../backup-state/replaced-recovery-key.ts";
 
 export interface SnapshotSaveOptions extends S3Options, ClusterTarget {

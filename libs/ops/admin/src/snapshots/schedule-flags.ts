@@ -1,12 +1,11 @@
 // Applies the flags of `triarch snapshot schedule` to a policy. A flag that is omitted keeps its value.
 import { isAbsolute, resolve } from "node:path";
-import type { ClusterTarget } from "@triarch/access/internal";
-import { policyOfSpec, type BackupSpec } from "@triarch/backups";
-import { isTransientKeyFile, protectionOf, type Protection } from "@triarch/backup-io";
+import type { ClusterTarget } from "@triarch/cluster-api";
+import { type BackupSpec, isTransientKeyFile, policyOfSpec, type Protection, protectionOf } from "@triarch/backups";
 import { parseDurationMs } from "@triarch/base";
 import { usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { s3Location, type S3Options } from "@triarch/recovery/internal";
+import { s3Location, type S3Options } from "@triarch/recovery";
 
 export interface ScheduleOptions extends S3Options, ClusterTarget {
   readonly every?: string;

@@ -1,7 +1,14 @@
 // `triarch snapshot schedule`
-import { openCluster, type ClusterConnection } from "@triarch/access/internal";
-import { policyOfSpec, specOfPolicy, type BackupPolicy, type BackupRecords, type BackupSpec } from "@triarch/backups";
-import { cipherOf, type Protection } from "@triarch/backup-io";
+import { openCluster, type ClusterConnection } from "@triarch/cluster-api";
+import {
+  type BackupPolicy,
+  type BackupRecords,
+  type BackupSpec,
+  cipherOf,
+  policyOfSpec,
+  type Protection,
+  specOfPolicy,
+} from "@triarch/backups";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/reporting";
 import type { Abortable, WithPlatform } from "@triarch/platform";
 import { currentRecipients } from "../backup-state/replaced-recovery-key.ts";

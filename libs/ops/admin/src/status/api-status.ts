@@ -3,20 +3,21 @@ import {
   guardLeaseName,
   hostAddresses,
   imageProblemsAnnotation,
-  networkNotReadyMessage,
+  lacksOnlyNetwork,
   type Lease,
   type Node,
   type Secret,
 } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
-import { failoverCondition, guardRecordOf, isDeclaredOff, type GuardRecord } from "@triarch/failover";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import {
-  lifecycleProgress,
-  type LifecycleProgress,
-  type RolloutStatus,
-  type RotationProgress,
-} from "@triarch/host-plan";
+  failoverCondition,
+  guardRecordOf,
+  isDeclaredOff,
+  isFailoverBlocked,
+  type GuardRecord,
+} from "@triarch/failover";
+import { lifecycleProgress, type LifecycleProgress, type RolloutStatus, type RotationProgress } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
@@ -50,7 +51,7 @@ export interface NodeStatus {
   /** Last renewal of the node's lease; empty: none. */
   readonly renewedAt: string;
   /** While its machine is lost: the stage of the failover, and what waits for it. */
-  readonly failover?: { readonly stage: string; readonly message: string };
+  readonly failover?: { readonly stage: string; readonly message: string; readonly isBlocked: boolean };
   /** With node failover: why its pods could not be fenced if it were lost now. */
   readonly unfenceable?: string;
   /** It has the out-of-service taint. */
@@ -180,7 +181,7 @@ async function readLeasesAndNodes(
 
 function failoverOf(node: Node, guardLease: Lease | undefined): Pick<NodeStatus, "failover" | "unfenceable"> {
   const { status, reason: stage = "", message = "" } = failoverCondition(node) ?? {};
-  if (status === "True") return { failover: { stage, message } };
+  if (status === "True") return { failover: { stage, message, isBlocked: isFailoverBlocked(node) } };
   const { run, obstacle } = guardRecordOf(guardLease) ?? {};
   return run === undefined || obstacle === undefined ? {} : { unfenceable: obstacle };
 }
@@ -201,7 +202,7 @@ function nodeStatus(platform: Platform, node: Node, lease: Lease | undefined): N
   return {
     name: metadata?.name ?? "",
     ready: readiness === "True" && !isSilent,
-    ...(!isSilent && message.startsWith(networkNotReadyMessage) && { networkProblem: message }),
+    ...(!isSilent && lacksOnlyNetwork({ message }) && { networkProblem: message }),
     ...(pressures.length > 0 && { pressures }),
     ...(fillingClaims.length > 0 && { fillingClaims }),
     ...(imageProblems && { imageProblems }),

@@ -1,6 +1,6 @@
 // The holder records (ADR 23), and the machines for whose word pods are waiting.
 import { guardNamespace, type Lease, type Node } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { holderRecordOf, isOfNode, listedNames, podKeyOf, type HolderRecord } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 import type { StatusProblem } from "../cluster/problem.ts";

@@ -7,10 +7,10 @@ import {
   readingFrom,
   type ClusterConnection,
   type ClusterTarget,
-} from "@triarch/access/internal";
+} from "@triarch/cluster-api";
 import { lossAllowanceMs } from "@triarch/base";
-import type { BalancedKubeClient, KubeClient } from "@triarch/client/internal";
-import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client";
+import { connectEtcd } from "@triarch/etcd-grpc";
 import {
   certificateStates,
   kubeconfigOf,
@@ -19,10 +19,10 @@ import {
   type DirectoryOf,
   type SupervisedDirectory,
   startCommands,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor/internal";
+import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 import type { NamedHostStatus } from "../cluster/objects.ts";
 import { readMachineReports } from "../cluster/reports.ts";
 import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
@@ -90,19 +90,18 @@ export function statusReader(target: ClusterTarget, { platform }: WithPlatform):
 export async function clusterStatus(cluster: ClusterConnection): Promise<ClusterStatus> {
   const { directory } = cluster;
   const machine = directory && (await machineFacts(cluster.platform, directory));
-  const masters = directory === undefined ? [] : topologyOf(directory).masters;
+  const servers = directory === undefined ? [] : topologyOf(directory).servers;
   const pidOf = (member: string): number | undefined => {
-    const master = masters.find(({ name }) => name === member);
-    return machine?.processes.find(({ name }) => name === master?.process)?.pid;
+    const server = servers.find(({ name }) => name === member);
+    return machine?.processes.find(({ name }) => name === server?.process)?.pid;
   };
-  const [members, direct, virtualIp] = await Promise.all([
+  const [members, reports, virtualIp] = await Promise.all([
     queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, pidOf),
     deploymentOf(cluster).readReports(),
     readVirtualIp(cluster),
   ]);
   const leader = members.find(({ role }) => role === "leader");
-  const hasQuorum =
-    leader !== undefined || (machine === undefined && direct.reports.some((report) => report.hasQuorum));
+  const hasQuorum = leader !== undefined || (machine === undefined && reports.some((report) => report.hasQuorum));
   const failedReads: string[] = [];
   // A read needs a new connection and a quorum, and a packet may be lost on the way to each.
   const timeoutMs = responseTimeoutMs + 2 * lossAllowanceMs(longestDistanceMs(members));
@@ -117,7 +116,7 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
     leader && readSchedules(cluster, { url: leader.etcdUrl, timeoutMs }, failedReads),
   ]);
   const facts = {
-    ...direct,
+    reports,
     nowMs: cluster.platform.clock.nowMs(),
     machine,
     members,
@@ -139,13 +138,13 @@ async function agentStatus(platform: Platform, directory: DirectoryOf<"agent">):
     requestTimeoutMs: responseTimeoutMs,
     platform,
   });
-  const [api, machine, direct] = await Promise.all([
+  const [api, machine, reports] = await Promise.all([
     fromApi(client, (connected) => readOwnNode(platform, connected, spec.name), failedReads),
     machineFacts(platform, directory),
-    readMachineReports(platform, paths, []),
+    readMachineReports(platform, paths),
   ]);
   const facts = {
-    ...direct,
+    reports,
     nowMs: platform.clock.nowMs(),
     machine,
     members: [],

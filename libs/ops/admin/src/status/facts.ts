@@ -1,14 +1,14 @@
 // The input and the output of `clusterProblems`.
-import type { HostRole } from "@triarch/host-plan";
-import type { ProcessStatus } from "@triarch/supervisor/internal";
-import type { DirectReports } from "../cluster/reports.ts";
+import type { HostReport, HostRole } from "@triarch/plans";
+import type { ProcessStatus } from "@triarch/supervisor";
 import type { ApiStatus } from "./api-status.ts";
 import type { MemberStatus } from "./members.ts";
 import type { ScheduleReport } from "../backup-state/snapshots.ts";
 import type { VirtualIpStatus } from "./virtual-ip.ts";
 
 /** Everything that `status` has observed. */
-export interface StatusFacts extends DirectReports {
+export interface StatusFacts {
+  readonly reports: readonly HostReport[];
   readonly nowMs: number;
   /** Undefined on another machine. */
   readonly machine: MachineFacts | undefined;

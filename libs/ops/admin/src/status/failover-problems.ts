@@ -1,5 +1,6 @@
 // What waits for a lost machine, and which nodes' pods could not move. Pure.
-import { blocksSuccessors, cannotMove, outOfServiceKey } from "@triarch/failover";
+import { componentPorts } from "@triarch/apimachinery";
+import { outOfServiceKey } from "@triarch/failover";
 import type { NodeStatus } from "./api-status.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 
@@ -11,8 +12,7 @@ function waitingPods({ name, failover }: NodeStatus): StatusProblem[] {
   if (failover === undefined || failover.message === "") return [];
   const taint = `kubectl taint node ${name} ${outOfServiceKey}`;
   const statement = `make sure that the machine is off, then run \`${taint}=nodeshutdown:NoExecute\`; when it is back, \`${taint}-\``;
-  const isBlocking = [cannotMove, blocksSuccessors].some((part) => failover.message.includes(part));
-  const remedy = isBlocking ? statement : "they continue when the machine returns";
+  const remedy = failover.isBlocked ? statement : "they continue when the machine returns";
   return [
     {
       code: "podsWaiting",
@@ -34,6 +34,6 @@ function unfenceableNodes(nodes: readonly NodeStatus[]): StatusProblem[] {
   return [...Map.groupBy(affected, ({ unfenceable }) => unfenceable)].map(([obstacle, group]) => ({
     code: "nodeUnfenceable",
     message: `StatefulSets could not move off ${group.map(({ name }) => name).join(", ")}: ${obstacle}`,
-    remedy: "bring back or delete the nodes that are down, upgrade all, and open TCP port 10261 between them",
+    remedy: `bring back or delete the nodes that are down, upgrade all, and open TCP port ${componentPorts.guard} between them`,
   }));
 }

@@ -1,6 +1,6 @@
 // Problems of single hosts, and differences between them. Pure.
-import { setting, type UnregisteredHost } from "@triarch/host-plan";
-import { hostStatusOf } from "@triarch/objects";
+import { compareVersions, setting, skewProblem, type UnregisteredHost } from "@triarch/plans";
+import { hostStatusOf } from "@triarch/cluster-api";
 import { isRollingOut, type NamedHostStatus } from "../cluster/objects.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 import { describeDifference, type StatusFacts } from "./facts.ts";
@@ -55,6 +55,16 @@ export function hostsOf({ reports, api }: Pick<StatusFacts, "reports" | "api">):
   return [...direct, ...stored.filter((host) => !direct.some(({ name }) => name === host.name))];
 }
 
+/** An agent is not trusted, so only servers count for the newest version. */
+export function skewProblems(facts: StatusFacts): readonly StatusProblem[] {
+  const hosts = hostsOf(facts);
+  const versions = hosts.flatMap(({ role, version }) => (role === "server" ? (version ?? []) : []));
+  const newest = versions.sort(compareVersions).at(-1) ?? "";
+  return hosts
+    .flatMap((host) => skewProblem(host, newest) ?? [])
+    .map(({ message, remedy }) => ({ code: "versionSkew", message: `${message}, and is rejected`, remedy }));
+}
+
 export function hostProblems({
   name,
   state,
@@ -97,9 +107,9 @@ function unregisteredAgent({ name, hasNode }: UnregisteredHost): StatusProblem {
   const join = "run `triarch token create`, and start it with `triarch service install agent --join URL --token TOKEN`";
   return {
     code: "hostUnregistered",
-    message: `agent ${name} joined after the point that was restored, and ${hasNode ? "cannot renew its certificates" : "is rejected"}`,
+    message: `agent ${name} ${hasNode ? "has no host record" : "joined after the point that was restored"}, and is rejected`,
     remedy: hasNode
-      ? `drain it, and end its access with \`kubectl delete node ${name}\`; if it belongs to the cluster, then ${join}`
+      ? `run \`kubectl delete node ${name}\`, which stops its pods; if it belongs to the cluster, then ${join}`
       : `if it belongs to the cluster, ${join}; otherwise stop it`,
   };
 }

@@ -1,7 +1,7 @@
 // The machines that a NodePool would remove, and keeps for the claims on their disks.
-import type { KubeClient } from "@triarch/client/internal";
-import { objectRefs } from "@triarch/objects";
-import { releaseRemedy, type NodePool } from "@triarch/pool-plan";
+import type { KubeClient } from "@triarch/client";
+import { objectRefs } from "@triarch/cluster-api";
+import { releaseRemedy, type NodePool } from "@triarch/plans";
 import { ignoreNotFound } from "../cluster/objects.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 

@@ -1,5 +1,5 @@
 // What `status` says about upgrades, maintenance, standbys and zones. Pure.
-import { isAdmitted, zoneWithMajority } from "@triarch/host-plan";
+import { isAdmitted, zoneWithMajority } from "@triarch/plans";
 import type { StatusProblem } from "../cluster/problem.ts";
 import type { StatusFacts } from "./facts.ts";
 

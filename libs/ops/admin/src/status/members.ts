@@ -1,7 +1,7 @@
 // The members as each describes itself on its etcd port, and what their states mean for the cluster.
-import { connectEtcd, GrpcError, grpcCodes, type EtcdClient } from "@triarch/etcd-grpc/internal";
-import type { ClientTls } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import { connectEtcd, GrpcError, grpcCodes, type EtcdClient } from "@triarch/etcd-grpc";
+import type { ClientTls } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 
@@ -85,7 +85,7 @@ export async function queryMembers(
 
 type Peers = Awaited<ReturnType<EtcdClient["roundTrips"]>>["peers"];
 
-/** @returns null from an earlier release */
+/** @returns null if the member does not serve the call */
 function queryRoundTrips(client: EtcdClient): Promise<Peers | null | undefined> {
   return client.roundTrips().then(
     ({ peers }) => peers,

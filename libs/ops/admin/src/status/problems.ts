@@ -1,10 +1,17 @@
 // Derives a cluster's problems, and how many more failures it tolerates. Pure.
-import { failuresTolerated } from "@triarch/host-plan";
+import { failuresTolerated } from "@triarch/plans";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
 import type { StatusFacts } from "./facts.ts";
 import { failoverProblems } from "./failover-problems.ts";
-import { hostProblems, hostsOf, keyProblems, splitProblems, unregisteredProblems } from "./host-problems.ts";
+import {
+  hostProblems,
+  hostsOf,
+  keyProblems,
+  skewProblems,
+  splitProblems,
+  unregisteredProblems,
+} from "./host-problems.ts";
 import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
@@ -21,6 +28,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...storeProblems(facts),
     ...virtualIpProblems(facts.virtualIp, facts.api !== undefined),
     ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", message, remedy })),
+    ...skewProblems(facts),
     ...keyProblems(facts),
     ...hostsOf(facts).flatMap(hostProblems),
     ...unregisteredProblems(facts),
@@ -94,15 +102,15 @@ function storeProblems({ machine, members, reports }: StatusFacts): readonly Sta
 function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
   return (api?.nodes ?? [])
     .filter(({ ready }) => !ready)
-    .map(({ name, networkProblem }) =>
-      networkProblem === undefined
-        ? {
-            code: "nodeNotReady",
-            message: `node ${name} is not ready`,
-            remedy: `run \`triarch doctor\` on it, or \`kubectl delete node ${name}\` if it is gone for good`,
-          }
-        : { code: "nodeNotReady", message: `node ${name} is not ready: ${networkProblem}` },
-    );
+    .map(({ name, networkProblem, runtime }): StatusProblem => {
+      const code = "nodeNotReady";
+      if (networkProblem !== undefined) return { code, message: `node ${name} is not ready: ${networkProblem}` };
+      const deletion = `\`kubectl delete node ${name}\` if it is gone for good`;
+      if (runtime !== "")
+        return { code, message: `node ${name} is not ready`, remedy: `run \`triarch doctor\` on it, or ${deletion}` };
+      const remedy = `join its machine with \`--name ${name}\`, which keeps its labels and volumes, or run ${deletion}`;
+      return { code, message: `node ${name} is not ready, and has had no host in this cluster`, remedy };
+    });
 }
 
 /** Servers with the same problem share a line. */
@@ -116,7 +124,7 @@ function manifestProblems({ api }: StatusFacts): readonly StatusProblem[] {
   }));
 }
 
-function rolloutProblems({ api, members, reports, outdated }: StatusFacts): readonly StatusProblem[] {
+function rolloutProblems({ api, members, reports }: StatusFacts): readonly StatusProblem[] {
   const rollout = api?.rollout;
   if (rollout?.phase === "Rejected" || rollout?.phase === "RolledBack") {
     const message = `the last change of settings was ${rollout.phase === "Rejected" ? "rejected" : "rolled back"}: ${rollout.message}`;
@@ -126,9 +134,7 @@ function rolloutProblems({ api, members, reports, outdated }: StatusFacts): read
   return members.flatMap(({ name, role }): StatusProblem[] => {
     const state = reports.find((report) => report.name === name)?.state.kind;
     if (role === "learner" || state === "ready" || (state === "starting" && name === rollout?.turn)) return [];
-    const remedy = outdated.includes(name)
-      ? "it runs 0.2.0: upgrade it"
-      : `bring it back, or run \`triarch member remove ${name}\``;
+    const remedy = `bring it back, or run \`triarch member remove ${name}\``;
     return [{ code: "rolloutStuck", message: `a change of settings is waiting for ${name}`, remedy }];
   });
 }

@@ -1,5 +1,5 @@
 // What `status` says about a rotation of keys that does not continue by itself. Pure.
-import { authorityNames, type RotationProgress } from "@triarch/host-plan";
+import { authorityNames, type RotationProgress } from "@triarch/plans";
 import type { StatusProblem } from "../cluster/problem.ts";
 import type { StatusFacts } from "./facts.ts";
 

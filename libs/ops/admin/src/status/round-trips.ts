@@ -4,9 +4,6 @@ import type { MemberStatus } from "./members.ts";
 
 type Member = Pick<MemberStatus, "name" | "roundTripsMs">;
 
-/** From here on, one lost packet outlasts the limits of a LAN. */
-const unadaptedMaxMs = 50;
-
 export interface RoundTrip {
   /** In the order of their names. */
   readonly between: readonly [string, string];
@@ -37,21 +34,10 @@ export function describeRoundTrips(roundTrips: readonly RoundTrip[]): string {
 }
 
 export function timingWarnings(members: readonly Member[]): string[] {
-  const roundTrips = roundTripsOf(members);
-  const tooLong = roundTrips.filter(({ ms }) => ms > distanceMaxMs);
-  const isDistant = (name: string): boolean =>
-    roundTrips.some(({ between, ms }) => ms >= unadaptedMaxMs && between.includes(name));
-  const unadapted = members.filter(({ name, roundTripsMs }) => roundTripsMs === null && isDistant(name));
-  const warnings: string[] = [];
-  if (tooLong.length > 0)
-    warnings.push(
-      `the timing fits round trips of up to ${distanceMaxMs} ms, but not ${describeRoundTrips(tooLong)}, so expect ` +
-        "needless elections and timeouts; check the load of those servers and their links, or move one closer",
-    );
-  if (unadapted.length > 0)
-    warnings.push(
-      `the release on ${unadapted.map(({ name }) => name).join(", ")} has the timing of a LAN, which does not fit ` +
-        `round trips of ${unadaptedMaxMs} ms or more, so a lost packet may cause a failover; upgrade it`,
-    );
-  return warnings;
+  const tooLong = roundTripsOf(members).filter(({ ms }) => ms > distanceMaxMs);
+  if (tooLong.length === 0) return [];
+  return [
+    `the timing fits round trips of up to ${distanceMaxMs} ms, but not ${describeRoundTrips(tooLong)}, so expect ` +
+      "needless elections and timeouts; check the load of those servers and their links, or move one closer",
+  ];
 }

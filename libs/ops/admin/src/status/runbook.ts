@@ -18,6 +18,7 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   hostDisagrees: "docs/guides/administration.md#shared-settings",
   hostFailing: `${troubleshooting}#a-host-or-a-component-fails`,
   hostUnregistered: `${troubleshooting}#an-agent-is-not-registered`,
+  versionSkew: "docs/guides/upgrades.md#version-skew",
   nodeNotReady: `${troubleshooting}#a-node-is-not-ready`,
   podsWaiting: "docs/guides/node-failover.md#when-nothing-moves",
   machineAwaited: "docs/guides/node-failover.md#a-machine-is-awaited",

@@ -1,6 +1,6 @@
 // Whether the servers hold back the Kubernetes release that they implement, and for whom (ADR 29).
 import { parseUntrustedJson, utf8Text } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 
 export interface ServedReleaseReport {
   readonly served: string;

@@ -1,7 +1,7 @@
 // Which server holds the virtual IP, as the servers report it themselves.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { probeVirtualIp } from "@triarch/host/internal";
-import { typedSettings } from "@triarch/host-plan";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { probeVirtualIp } from "@triarch/host";
+import { typedSettings } from "@triarch/plans";
 import type { StatusProblem } from "../cluster/problem.ts";
 import { responseTimeoutMs } from "./members.ts";
 

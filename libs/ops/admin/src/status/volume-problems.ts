@@ -7,7 +7,7 @@ import {
   volumeDirectory,
   type PersistentVolume,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { StatusProblem } from "../cluster/problem.ts";
 
 const volumesListedMax = 50;

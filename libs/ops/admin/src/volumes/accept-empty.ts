@@ -1,5 +1,5 @@
 // `triarch volume accept-empty`: requests an empty directory for a claim whose data is missing, and waits for it.
-import { hasStatus, type ClusterConnection } from "@triarch/access/internal";
+import { hasStatus, type ClusterConnection } from "@triarch/cluster-api";
 import {
   directoryStateOf,
   isReservedFor,
@@ -10,7 +10,7 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
 } from "@triarch/apimachinery";
-import { resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { durationText, OperationError, usageError } from "@triarch/reporting";
 import { planAcceptance, type AcceptancePlan } from "./acceptance-plan.ts";
 

@@ -4,6 +4,7 @@ import {
   awaitsAcceptedDirectory,
   checksDirectories,
   folderOnNode,
+  isReady,
   localPathNode,
   missingPartOf,
   placeOnNode,
@@ -93,8 +94,4 @@ function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts)
   };
   const source = spec.hostPath === undefined ? { local: { path } } : { hostPath: { ...spec.hostPath, path } };
   return { ...volume, metadata: { ...metadata, annotations }, spec: { ...spec, ...source, nodeAffinity } };
-}
-
-function isReady({ status }: Node): boolean {
-  return status?.conditions?.some((condition) => condition.type === "Ready" && condition.status === "True") === true;
 }

@@ -6,7 +6,7 @@
 //
 // A series is CLUSTER-HISTORY-VARIANT. Files of different series are never combined. DIGEST identifies the state that a
 // file ends with, and PREVIOUS the one that it continues. Releases before 0.5.0 wrote neither.
-import type { Cipher } from "@triarch/backup-io";
+import type { Cipher } from "../io/protection.ts";
 
 export const changesFolder = "changes/";
 export const recoveryFolder = "recovery/";

@@ -1,7 +1,7 @@
 // The backup controller in the form of a store member's extension.
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger, Registry } from "@triarch/telemetry/internal";
+import type { Logger, Registry } from "@triarch/telemetry";
 import { checkSchedule, type SnapshotSchedule } from "../policy/schedule.ts";
 import { BackupController } from "./backup-controller.ts";
 import { backupLimitsDefault, type BackupLimits, type BackupStore, type Installation } from "./backup-store.ts";

@@ -1,8 +1,8 @@
 // What backups need from the member of the store that they run beside.
-import type { Chunks } from "@triarch/backup-io";
 import type { Clock, Timers } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
+import type { Chunks } from "../io/files.ts";
 import type { SnapshotSchedule } from "../policy/schedule.ts";
 
 export interface BackupStore {
@@ -52,7 +52,7 @@ export interface StoreSnapshot extends AsyncDisposable {
   verify(file: string, scratchDir: string, signal: AbortSignal): Promise<{ revision: number; hash: number }>;
 }
 
-/** The settings that a supervisor passes to its master. */
+/** The settings that a supervisor passes to its server. */
 export interface Installation {
   /** Six hexadecimal digits, which a restore keeps. */
   readonly clusterId: string;
@@ -71,10 +71,16 @@ export const backupLimitsDefault = {
   mergeCount: 300,
   /** Below the shortest history that automatic compaction keeps by default, five minutes. */
   checkpointIntervalMs: 120_000,
-  /** The directory and the bucket are listed this often, so that `status` notices a loss within a minute. */
+  /** The directory is listed this often, so that `status` notices a loss. */
   directoryAuditMs: 15_000,
-  bucketAuditMs: 45_000,
-  /** The bucket's `histories/` is listed this often, so that two clusters find each other within a minute. */
+  /**
+   * The same for the bucket of a cluster at rest, for each request that a listing takes. Of one request a minute, this
+   * leaves some for the snapshots and for each Node's hourly report.
+   */
+  bucketAuditMs: 70_000,
+  /** An upload or a deletion has the bucket listed again if the last listing is this old. */
+  listingAgeMsMax: 45_000,
+  /** The bucket's `histories/` is listed this often while another cluster may be running. */
   historyAuditMs: 15_000,
   /** Between a snapshot and one that a broken or long chain calls for. */
   extraSnapshotPauseMs: 10_000,

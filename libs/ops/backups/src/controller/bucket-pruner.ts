@@ -1,5 +1,5 @@
 // Applies the retention to the bucket. A locked bucket denies deletions for a time, or for ever, and that is no failure.
-import type { S3Location } from "@triarch/backup-io";
+import type { S3Location } from "../io/s3-location.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import { obsoleteFiles } from "../catalog/upload-plan.ts";
 import { retentionScope, type SeriesContext } from "./series.ts";

@@ -1,9 +1,9 @@
 // The files that the supervisor keeps beside the store: the keys, the ledger of certificates and the settings.
 import { dirname } from "node:path";
-import { readBundle, type BundleDescription } from "@triarch/backup-io";
 import { utf8 } from "@triarch/base";
-import { encodeLedger, ledgerPaths, readLedger, readPolledFile } from "@triarch/pki/internal";
+import { encodeLedger, ledgerPaths, readLedger, readPolledFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
+import { readBundle, type BundleDescription } from "../io/bundle-files.ts";
 import { decodeRecord, type RecoveryKeyState } from "../policy/records.ts";
 import type { Installation } from "./backup-store.ts";
 

@@ -1,6 +1,6 @@
 // Checks that the files of this series in one destination are this store's own, and otherwise ends the history.
 // Other histories are left alone: `OtherHistories` observes them, and `Announcer` tells them of this one.
-import { BackupError } from "@triarch/backup-io";
+import { BackupError } from "../io/errors.ts";
 import { Catalog, stateOf, tipSegment, type Segment, type Snapshot, type StoredFile } from "../catalog/catalog.ts";
 import {
   backupKeys,
@@ -36,6 +36,10 @@ export class DestinationWatch {
   /** As of the last listing. */
   get neighbours(): Neighbours {
     return this.#others.neighbours;
+  }
+
+  get hasOtherHistories(): boolean {
+    return this.#others.count > 0;
   }
 
   /**

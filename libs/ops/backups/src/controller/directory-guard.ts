@@ -2,10 +2,10 @@
 // From then on it does not create the directory again, and uses it only while that disk or share is mounted.
 // A server that has joined or been restored since then expects it where the leader had it.
 import { dirname } from "node:path";
-import { BackupError } from "@triarch/backup-io";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
+import { BackupError } from "../io/errors.ts";
 import { backupKeys, type MountRecord } from "../policy/records.ts";
-import { ignoreMissing } from "../storage/archive-folder.ts";
 import { isNetworkMount, isWithin, mountOf, readMounts, resolveExisting, type Mount } from "../storage/mounts.ts";
 import { leads, type BackupOptions } from "./backup-store.ts";
 import type { RecordWriter } from "./record-writer.ts";

@@ -1,5 +1,5 @@
 // The metrics of backups. They are read when the registry is scraped, and cost nothing otherwise.
-import { Gauge, type Registry } from "@triarch/telemetry/internal";
+import { Gauge, type Registry } from "@triarch/telemetry";
 import { backupKeys, lastSnapshotKey, type DrillRecord, type GapRecord, type LastSnapshot } from "../policy/records.ts";
 import type { BackupController } from "./backup-controller.ts";
 

@@ -26,6 +26,10 @@ export class OtherHistories {
     return this.#neighbours;
   }
 
+  get count(): number {
+    return this.#others.size;
+  }
+
   /** What the first listing has is no sign of life. */
   begin(): void {
     for (const { id, activity } of historiesAt(this.#destination, this.#context.series))

@@ -1,8 +1,10 @@
 // A proposed policy takes effect only after every voter has tried it, with its own files, environment and network.
 // Each member stores the result of its check, and the leader decides.
-import { BackupError, encrypterOf, protectionId, recipientsOf } from "@triarch/backup-io";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
+import { BackupError } from "../io/errors.ts";
+import { encrypterOf, protectionId } from "../io/protection.ts";
+import { recipientsOf } from "../io/age.ts";
 import {
   backupKeys,
   decodeRecord,

@@ -1,8 +1,9 @@
 // Follows this member's changes and writes them to its directory as segments. It never delays a write: when the
 // directory is slow, changes wait in a bounded buffer, then in the store's history, and after a compaction they are a gap.
-import { BackupError, cipherOf } from "@triarch/backup-io";
 import { equalBytes, messageOf, type Timer, utf8 } from "@triarch/base";
 import type { Event } from "@triarch/etcd-proto";
+import { BackupError } from "../io/errors.ts";
+import { cipherOf } from "../io/protection.ts";
 import { containedSegments, totalBytes } from "../catalog/catalog.ts";
 import { segmentName } from "../catalog/names.ts";
 import { ChangeBuffer, mergeBatches, type ChangeBatch } from "../format/change-buffer.ts";

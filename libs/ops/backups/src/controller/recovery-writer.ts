@@ -1,9 +1,10 @@
 // Keeps a current recovery file beside the series. It is encrypted for the recovery key and for the policy's own keys,
 // so that whichever opens the snapshots also yields the newest keys and revocations.
 import { isDeepStrictEqual } from "node:util";
-import { withoutReplacedKeys, type Cipher, type Protection } from "@triarch/backup-io";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
+import { withoutReplacedKeys } from "../io/replaced-keys.ts";
+import type { Cipher, Protection } from "../io/protection.ts";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { recoveryFileName } from "../catalog/names.ts";
 import { supersededRecoveryFiles } from "../catalog/retention.ts";

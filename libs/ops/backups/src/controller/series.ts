@@ -1,8 +1,10 @@
 // Names the series that a policy's files belong to. A change of key, destination or credentials starts a new one, so that
 // it begins with a new snapshot and never takes up older files.
 import { createHash } from "node:crypto";
-import { cipherOf, protectionId, readBundle, withoutReplacedKeys, type BundleDescription } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
+import { cipherOf, protectionId } from "../io/protection.ts";
+import { readBundle, type BundleDescription } from "../io/bundle-files.ts";
+import { withoutReplacedKeys } from "../io/replaced-keys.ts";
 import type { RetentionScope } from "../catalog/retention.ts";
 import { isRetentionHeld, type HistoryRecord } from "../policy/records.ts";
 import type { BackupDirectory } from "../storage/backup-directory.ts";
@@ -26,7 +28,7 @@ export interface SeriesContext extends BackupOptions {
   readonly isCurrent: () => boolean;
   /** The session is closed, and the next one has a new history. */
   readonly endHistory: (end: HistoryEnd) => void;
-  /** Undefined for a master without a supervisor. */
+  /** Undefined for a server without a supervisor. */
   readonly keys: ClusterKeys | undefined;
   readonly continuous: ReturnType<typeof continuousTargets>;
   readonly directory: BackupDirectory;
@@ -92,7 +94,7 @@ export function retentionScope({ series, clock, store }: SeriesContext): Retenti
   return { series, nowMs: clock.nowMs(), isHeld: isRetentionHeld((key) => store.read(key)) };
 }
 
-/** Changes with each phase of a key rotation, which restarts no master. Empty if the backups carry no keys. */
+/** Changes with each phase of a key rotation, which restarts no server. Empty if the backups carry no keys. */
 export async function keysVersion(
   platform: Platform,
   schedule: SnapshotSchedule,

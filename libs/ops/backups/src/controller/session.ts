@@ -1,8 +1,8 @@
 // One member's backups under one policy: the recorder, the snapshots, the recovery files, and on the leader the
 // uploads. It reports the state of each destination to the store.
 import { basename } from "node:path";
-import { cipherOf } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
+import { cipherOf } from "../io/protection.ts";
 import { totalBytes } from "../catalog/catalog.ts";
 import { backupKeys, lastSnapshotKey, type DestinationRecord, type LastSnapshot } from "../policy/records.ts";
 import { leads } from "./backup-store.ts";

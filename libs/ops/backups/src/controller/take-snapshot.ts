@@ -1,8 +1,9 @@
 // One full snapshot, from the store to a file in the directory. The file gets its name only after its plaintext has been
 // restored into a scratch directory and hashed like the running store, so a server needs no private key.
 import { join } from "node:path";
-import { cipherOf, writeChunks } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
+import { cipherOf } from "../io/protection.ts";
+import { writeChunks } from "../io/files.ts";
 import { snapshotName } from "../catalog/names.ts";
 import { digestOf } from "../format/change-sum.ts";
 import { backupKeys, encodeRecord, type PublishRecord } from "../policy/records.ts";

@@ -1,13 +1,15 @@
 // Copies the leader's directory to the bucket. Each kind of work has a lane of its own, so that neither a large snapshot,
 // nor a clean-up, nor a slow listing delays the newest changes and revocations.
 import { join } from "node:path";
-import { BackupError, type S3Location } from "@triarch/backup-io";
 import type { Timer } from "@triarch/base";
+import { BackupError } from "../io/errors.ts";
+import type { S3Location } from "../io/s3-location.ts";
 import { Catalog, chainAfter, stateOf, tipFile, tipOf, tipSegment, type StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
 import { lostPeriod, neededAmongLost } from "../catalog/loss.ts";
 import { planSegmentUploads, planSnapshotUploads } from "../catalog/upload-plan.ts";
 import { backupKeys, type DestinationRecord, type GapRecord } from "../policy/records.ts";
+import { AuditSchedule } from "./audit-schedule.ts";
 import { BucketPruner } from "./bucket-pruner.ts";
 import { DestinationWatch } from "./destination-watch.ts";
 import { retentionScope, type SeriesContext } from "./series.ts";
@@ -22,6 +24,8 @@ export interface UploaderEvents {
 type BucketState = Omit<DestinationRecord, "series" | "member" | "failingSinceMs">;
 type LaneName = "segments" | "recovery" | "snapshots" | "audit" | "deletions";
 
+const tickMs = 1_000;
+
 export class Uploader {
   /** The bucket's chain can continue only from a new snapshot. */
   needsSnapshot = false;
@@ -30,7 +34,8 @@ export class Uploader {
   readonly #events: UploaderEvents;
   readonly #lanes: Readonly<Record<LaneName, UploadLane>>;
   readonly #pruner: BucketPruner;
-  readonly #timers: readonly Timer[];
+  readonly #audits: AuditSchedule;
+  readonly #timer: Timer;
   readonly #stop = new AbortController();
   /** Kept current by this member's own requests and by the audit. Only the first listing delays an upload. */
   #remote: Promise<Catalog> | undefined;
@@ -59,15 +64,8 @@ export class Uploader {
       audit: lane((remote) => this.#audit(remote), 10_000),
       deletions: lane((remote) => this.#prune(remote), 300_000),
     };
-    const requestAudit = (isFull: boolean): void => {
-      this.#isFullAuditDue ||= isFull;
-      // Otherwise a listing that takes longer than the interval would repeat for ever, and `upload` waits for it.
-      if (!this.#lanes.audit.isBusy) this.#lanes.audit.request();
-    };
-    this.#timers = [
-      context.timers.every(context.limits.bucketAuditMs, () => requestAudit(true)),
-      context.timers.every(context.limits.historyAuditMs, () => requestAudit(false)),
-    ];
+    this.#audits = new AuditSchedule(context.limits, context.clock.monotonicMs());
+    this.#timer = context.timers.every(context.limits.tickMs ?? tickMs, () => this.#requestAudit(this.#dueAudit()));
     this.#requestUploads();
   }
 
@@ -119,8 +117,30 @@ export class Uploader {
   /** A request in flight may still complete, which is harmless. */
   close(): void {
     this.#stop.abort();
-    for (const timer of this.#timers) timer.cancel();
+    this.#timer.cancel();
     for (const lane of Object.values(this.#lanes)) lane.close();
+  }
+
+  #dueAudit(): "all" | "histories" | undefined {
+    const { neighbours, hasOtherHistories: hasOthers = false } = this.#watch ?? {};
+    const isOtherRunning = neighbours?.runningHistories !== undefined;
+    return this.#audits.due(this.#context.clock.monotonicMs(), { hasOthers, isOtherRunning });
+  }
+
+  #requestAudit(scope: "all" | "histories" | undefined): void {
+    // Otherwise a listing that takes longer than the interval would repeat for ever, and `upload` waits for it.
+    if (scope === undefined || this.#lanes.audit.isBusy) return;
+    this.#isFullAuditDue ||= scope === "all";
+    this.#lanes.audit.request();
+  }
+
+  /** @param folder default: all */
+  async #listFiles(folder?: string): Promise<readonly StoredFile[]> {
+    const { transfers, clock } = this.#context;
+    const atMs = clock.monotonicMs();
+    const { files, requestCount } = await transfers.call("list", this.#location, folder);
+    this.#audits.listed(folder === undefined ? "all" : "histories", atMs, requestCount);
+    return files;
   }
 
   #catalog(): Promise<Catalog> {
@@ -135,7 +155,7 @@ export class Uploader {
   async #open(): Promise<Catalog> {
     const { transfers, series, continuous } = this.#context;
     const location = this.#location;
-    const catalog = new Catalog(await transfers.call("list", location));
+    const catalog = new Catalog(await this.#listFiles());
     const watch = new DestinationWatch(this.#context, {
       location: location.url,
       catalog,
@@ -166,7 +186,7 @@ export class Uploader {
   /** @param folder default: all. @returns the files that the bucket has lost */
   async #list(remote: Catalog, folder?: string): Promise<StoredFile[]> {
     const known = remote.allFiles().filter(({ name }) => name.startsWith(folder ?? ""));
-    const listed = await this.#context.transfers.call("list", this.#location, folder);
+    const listed = await this.#listFiles(folder);
     // An upload whose response was lost has left a file that the directory has too.
     const appeared = remote.newIn(known, listed).filter(({ name }) => !this.#context.directory.catalog.has(name));
     const lost = remote.reconcile(known, listed, folder);
@@ -278,8 +298,9 @@ export class Uploader {
 
   /** @returns false if the file has left the directory, or the uploader is closed */
   async #put(remote: Catalog, file: StoredFile): Promise<boolean> {
-    const { directory, transfers } = this.#context;
+    const { directory, transfers, clock } = this.#context;
     if (this.#stop.signal.aborted) return false;
+    if (this.#audits.isOutdated(clock.monotonicMs())) this.#requestAudit("all");
     const isUploaded = await transfers.call(
       "uploadSmallFile",
       this.#location,
@@ -292,6 +313,13 @@ export class Uploader {
   }
 
   async #prune(remote: Catalog): Promise<void> {
+    const { audit } = this.#lanes;
+    // Files that were deleted by hand must not count as kept.
+    if (this.#audits.isOutdated(this.#context.clock.monotonicMs())) {
+      this.#isFullAuditDue = true;
+      await audit.runNow();
+      if (audit.error !== undefined) return;
+    }
     if (this.#hasUncheckedFiles) return;
     await this.#pruner.prune(remote, this.#stop.signal);
     this.#assess(remote);

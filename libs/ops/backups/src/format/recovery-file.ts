@@ -1,7 +1,8 @@
 // The plaintext of a recovery file: what a rebuild needs beside the snapshots, and what a restore must not rewind.
 // It is JSON, so that `age --decrypt` and `jq` can read it. Pure.
-import { BackupError, type Attachments } from "@triarch/backup-io";
 import { utf8 } from "@triarch/base";
+import { BackupError } from "../io/errors.ts";
+import type { Attachments } from "../io/archives.ts";
 import { decodeRecord, type PolicyState } from "../policy/records.ts";
 
 export interface RecoveryContent extends PolicyState {

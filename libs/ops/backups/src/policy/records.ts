@@ -1,4 +1,4 @@
-// The keys of the store through which masters, supervisors and commands coordinate backups. All values are JSON.
+// The keys of the store through which servers, supervisors and commands coordinate backups. All values are JSON.
 import { parseUntrustedJson, utf8, utf8Text } from "@triarch/base";
 import type { BackupPolicy } from "./schedule.ts";
 

@@ -1,6 +1,7 @@
-// The backup policy as the masters follow it. It is one key of the store, so every member knows it.
-import { parseS3Location, type Protection, type S3Location } from "@triarch/backup-io";
+// The backup policy as the servers follow it. It is one key of the store, so every member knows it.
 import { parseUntrustedJson, utf8, utf8Text } from "@triarch/base";
+import { parseS3Location, type S3Location } from "../io/s3-location.ts";
+import type { Protection } from "../io/protection.ts";
 
 export interface Retention {
   /** The newest snapshots that stay; at least 1. Changes are kept back to the oldest of them. */
@@ -15,7 +16,7 @@ export interface Retention {
 
 export interface SnapshotSchedule extends Retention, Protection {
   readonly intervalMs: number;
-  /** Absolute, on each master. */
+  /** Absolute, on each server. */
   readonly directory: string;
   /** Each server uses the `snapshots` folder of its own data directory in place of `directory`. */
   readonly usesDataDirectory?: boolean | undefined;
@@ -84,7 +85,7 @@ export function decodePolicy(value: Uint8Array): BackupPolicy | undefined {
   return parsed.stopped === true && parsed.intervalMs === undefined ? undefined : checkSchedule(parsed);
 }
 
-/** Where changes are archived. @param isServer false for a local cluster and for a master without a supervisor */
+/** Where changes are archived. @param isServer false for a local cluster and for a server without a supervisor */
 export function continuousTargets({ continuous, s3 }: SnapshotSchedule, isServer: boolean) {
   return { directory: continuous ?? isServer, bucket: continuous === true && s3 !== undefined };
 }

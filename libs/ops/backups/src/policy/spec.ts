@@ -1,6 +1,6 @@
 // The policy as `spec.backup` of the Cluster object: the same values, with durations as people write them.
-import type { S3Location } from "@triarch/backup-io";
 import { parseDurationMs } from "@triarch/base";
+import type { S3Location } from "../io/s3-location.ts";
 import { checkSchedule, intervalMsDefault, keepCountDefault, type BackupPolicy } from "./schedule.ts";
 
 export interface BackupSpec {

@@ -1,6 +1,8 @@
 // Downloads and decrypts the small files of an archive.
-import { ageDecrypter, readSnapshotKey, unsealed, type Cipher } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
+import { ageDecrypter } from "../io/age.ts";
+import { readSnapshotKey, unsealed } from "../io/sealed.ts";
+import type { Cipher } from "../io/protection.ts";
 import type { Catalog, RecoveryFile, Segment } from "../catalog/catalog.ts";
 import type { History } from "../catalog/histories.ts";
 import { serversInNotice } from "../format/notice.ts";

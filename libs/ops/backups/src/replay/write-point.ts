@@ -2,13 +2,13 @@
 // Memory holds only keys; the changed rows wait in a file.
 import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
-import { writeChunks, type WriteLimits } from "@triarch/backup-io";
-import { compareBytes, hex, toByteString, utf8, type ByteString } from "@triarch/base";
+import { compareBytes, toByteString, utf8, type ByteString } from "@triarch/base";
 import { planSnapshot, type BboltReader, type BucketSource, type Row } from "@triarch/bbolt";
 import { KeyValue, PersistedLease } from "@triarch/etcd-proto";
 import { leaseRowKey } from "@triarch/lease";
 import { decodeRevisionKey, encodeRevisionKey } from "@triarch/mvcc";
 import type { Platform, WithPlatform } from "@triarch/platform";
+import { writeChunks, type WriteLimits } from "../io/files.ts";
 import type { ArchivedChange } from "./read-changes.ts";
 
 interface SpooledRow {
@@ -136,7 +136,7 @@ async function* rowsOf(base: BboltReader, bucket: string): AsyncGenerator<Row> {
 async function mergedRows(base: BboltReader, bucket: string, added: readonly Row[]): Promise<Row[]> {
   const rows = new Map<string, Row>();
   for await (const [key, value] of rowsOf(base, bucket))
-    rows.set(hex(key), [Uint8Array.from(key), Uint8Array.from(value)]);
-  for (const row of added) rows.set(hex(row[0]), row);
+    rows.set(key.toHex(), [Uint8Array.from(key), Uint8Array.from(value)]);
+  for (const row of added) rows.set(row[0].toHex(), row);
   return [...rows.values()].sort(([left], [right]) => compareBytes(left, right));
 }

@@ -1,10 +1,13 @@
 // A directory or a bucket prefix that holds backups.
 import { join } from "node:path";
-import { openS3Folder, type S3Folder, type S3Location } from "@triarch/backup-io";
+import { ignoreMissing } from "@triarch/base";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
+import { openS3Folder } from "../io/open-s3.ts";
+import type { S3Folder } from "../io/s3-folder.ts";
+import type { S3Location } from "../io/s3-location.ts";
 import type { StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
-import { changesFolder, parseSnapshotName, recoveryFolder, type SavedSnapshot } from "../catalog/names.ts";
+import { changesFolder, recoveryFolder } from "../catalog/names.ts";
 import { segmentBytesMax } from "../format/segment.ts";
 
 export interface ArchiveFolder extends Disposable {
@@ -16,6 +19,8 @@ export interface ArchiveFolder extends Disposable {
 }
 
 const statsAtOnce = 64;
+/** Three pages, which is what listing the folders together saves. */
+const otherObjectsMax = 3_000;
 const folders = ["", changesFolder, recoveryFolder, historiesFolder];
 
 export function directoryArchive(directory: string, { platform }: WithPlatform): ArchiveFolder {
@@ -35,15 +40,41 @@ export async function bucketArchive(
   const folder = await openS3Folder(location, { signal, platform });
   return {
     locationOf: (name) => folder.urlOf(name),
-    list: () => listBucket(folder),
+    list: async () => (await listBucket(folder)).files,
     readSegment: (name) => folder.read(name, segmentBytesMax),
     [Symbol.dispose]: () => folder[Symbol.dispose](),
   };
 }
 
-export async function listBucket(folder: S3Folder, names: readonly string[] = folders): Promise<StoredFile[]> {
-  const listings = await Promise.all(names.map((name) => folder.list({ startingWith: `${name}triarch-` })));
-  return listings.flat();
+export interface BucketListing {
+  readonly files: StoredFile[];
+  readonly requestCount: number;
+}
+
+/** Lists each folder by itself. */
+export async function listBucket(folder: S3Folder, names: readonly string[] = folders): Promise<BucketListing> {
+  const pages: StoredFile[][] = [];
+  const listFolder = async (name: string): Promise<void> => {
+    for await (const page of folder.pages({ startingWith: `${name}triarch-` })) pages.push(page);
+  };
+  await Promise.all(names.map(listFolder));
+  return { files: pages.flat(), requestCount: pages.length };
+}
+
+/** Lists all folders together, normally in one request. @returns undefined if other objects make that the dearer way */
+export async function listBucketAtOnce(folder: S3Folder): Promise<BucketListing | undefined> {
+  const files: StoredFile[] = [];
+  let [requestCount, otherCount] = [0, 0];
+  for await (const page of folder.pages({ isRecursive: true })) {
+    const own = page.filter(({ name }) =>
+      folders.some((known) => name.startsWith(`${known}triarch-`) && !name.includes("/", known.length)),
+    );
+    files.push(...own);
+    requestCount += 1;
+    otherCount += page.length - own.length;
+    if (otherCount > otherObjectsMax) return undefined;
+  }
+  return { files, requestCount };
 }
 
 /** The files that may be backups. A missing directory is empty. */
@@ -62,18 +93,6 @@ export async function listDirectory(directory: string, { platform }: WithPlatfor
   return files;
 }
 
-/** The snapshots in a directory, newest first. */
-export async function savedSnapshots(directory: string, { platform }: WithPlatform): Promise<SavedSnapshot[]> {
-  const saved = (await namesIn(platform, directory))
-    .map(parseSnapshotName)
-    .filter((snapshot) => snapshot !== undefined);
-  return saved.sort((left, right) => right.atMs - left.atMs || right.revision - left.revision);
-}
-
 export async function namesIn(platform: Platform, directory: string): Promise<string[]> {
   return (await platform.files.readdir(directory).catch(ignoreMissing)) ?? [];
-}
-
-export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

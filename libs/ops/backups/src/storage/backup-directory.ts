@@ -1,11 +1,13 @@
 // One member's view of the directory that it writes backups to. Several members may share a directory.
 import { dirname, join } from "node:path";
-import { BackupError, syncPath } from "@triarch/backup-io";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
+import { BackupError } from "../io/errors.ts";
+import { syncPath } from "../io/files.ts";
 import { Catalog, type StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
 import { changesFolder, parseSegmentName, recoveryFolder } from "../catalog/names.ts";
-import { ignoreMissing, listDirectory, namesIn } from "./archive-folder.ts";
+import { listDirectory, namesIn } from "./archive-folder.ts";
 
 /** The directory is often on the store's disk, which backups must never fill. */
 const freeBytesMin = 256 * 1024 * 1024;

@@ -1,7 +1,7 @@
 // Which file system a path is on.
 import { basename, dirname, join } from "node:path";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import { ignoreMissing } from "./archive-folder.ts";
 
 export interface Mount {
   readonly point: string;

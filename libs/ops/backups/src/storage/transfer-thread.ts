@@ -1,7 +1,7 @@
 // Calls `Transfers` on a thread that starts with the first call. Its callers bound the calls in flight.
 import type { Worker } from "node:worker_threads";
-import { BackupError } from "@triarch/backup-io";
 import type { Platform } from "@triarch/platform";
+import { BackupError } from "../io/errors.ts";
 import type { Transfers } from "./transfers.ts";
 
 /** A join or a rotation changes the recovery file several times in a row, and a start costs far more than such a call. */

@@ -1,7 +1,7 @@
 // The entry point of the thread that `TransferThread` starts.
 import { assertDefined } from "@triarch/base";
 import { runIfThread, type Platform } from "@triarch/platform";
-import { manageThreadMemory } from "@triarch/telemetry/internal";
+import { manageThreadMemory } from "@triarch/telemetry";
 import type { TransferRequest, TransferResponse } from "./transfer-thread.ts";
 import { Transfers } from "./transfers.ts";
 

@@ -1,25 +1,19 @@
 // Encryption, packing and S3 requests. They run on the transfer thread, so that they never delay the store's thread.
 import { buffer } from "node:stream/consumers";
 import { Readable } from "node:stream";
-import {
-  bundleArchive,
-  chunksOf,
-  encrypterOf,
-  gzipped,
-  openS3Folder,
-  readBundle,
-  syncPath,
-  writeChunks,
-  type BundleDescription,
-  type Protection,
-  type S3Folder,
-  type S3Location,
-} from "@triarch/backup-io";
+import { ignoreMissing } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { StoredFile } from "../catalog/catalog.ts";
+import { bundleArchive } from "../io/archives.ts";
+import { chunksOf } from "../io/unpack.ts";
+import { encrypterOf, type Protection } from "../io/protection.ts";
+import { gzipped, syncPath, writeChunks } from "../io/files.ts";
+import { openS3Folder } from "../io/open-s3.ts";
+import { readBundle, type BundleDescription } from "../io/bundle-files.ts";
+import type { S3Folder } from "../io/s3-folder.ts";
+import type { S3Location } from "../io/s3-location.ts";
 import { clusterOfSeries, isSameHistory, parseSnapshotName } from "../catalog/names.ts";
 import { silenceMsMin } from "../catalog/retention.ts";
-import { ignoreMissing, listBucket } from "./archive-folder.ts";
+import { listBucket, listBucketAtOnce, type BucketListing } from "./archive-folder.ts";
 
 export interface PackRequest {
   readonly snapshotFile: string;
@@ -38,6 +32,8 @@ export interface BucketTraits {
 export class Transfers {
   readonly #platform: Platform;
   #bucket: { readonly key: string; readonly folder: Promise<S3Folder> } | undefined;
+  /** A location that holds many objects of other programs. */
+  #crowdedUrl: string | undefined;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -63,8 +59,13 @@ export class Transfers {
   }
 
   /** @param only one folder; default: all */
-  list(location: S3Location, only?: string): Promise<StoredFile[]> {
-    return this.#using(location, (folder) => listBucket(folder, only === undefined ? undefined : [only]));
+  list(location: S3Location, only?: string): Promise<BucketListing> {
+    return this.#using(location, async (folder) => {
+      if (only !== undefined) return listBucket(folder, [only]);
+      const listing = this.#crowdedUrl === location.url ? undefined : await listBucketAtOnce(folder);
+      if (listing === undefined) this.#crowdedUrl = location.url;
+      return listing ?? listBucket(folder);
+    });
   }
 
   async put(location: S3Location, name: string, content: Uint8Array): Promise<void> {

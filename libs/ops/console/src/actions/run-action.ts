@@ -1,7 +1,7 @@
 // Carries out an action with the functions that the CLI calls, and with the user's credentials.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { MemberAccess } from "@triarch/access/internal";
+import { MemberAccess } from "@triarch/cluster-api";
 import {
   beginMaintenance,
   cordonNode,
@@ -9,13 +9,13 @@ import {
   endMaintenance,
   saveSnapshot,
   transferLeadership,
-} from "@triarch/admin/internal";
+} from "@triarch/admin";
 import { assertNever } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import { pointOptionsOf, type Action } from "@triarch/console-model";
 import { bytesText, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery/internal";
+import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery";
 import { findBackups } from "../cluster/backup-source.ts";
 import type { Connection } from "../cluster/connection.ts";
 import type { ConsoleSettings } from "../cluster/settings.ts";

@@ -6,8 +6,8 @@ import {
   readClusterObject,
   readHosts,
   type NamedHostStatus,
-} from "@triarch/admin/internal";
-import { loadKubeconfig } from "@triarch/client/internal";
+} from "@triarch/admin";
+import { loadKubeconfig } from "@triarch/client";
 import type { Problem } from "@triarch/console-model";
 import { systemPlatform } from "@triarch/platform";
 import type { Connection } from "./connection.ts";

@@ -1,9 +1,9 @@
 // Where the console reads backups. The command line or the cluster's policy decides that, never the page.
-import { listSnapshots, readBackupState } from "@triarch/admin/internal";
+import { listSnapshots, readBackupState } from "@triarch/admin";
 import { pointOptionsOf, type PointOptions } from "@triarch/console-model";
 import { OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { parseTime, systemNow, type S3Options } from "@triarch/recovery/internal";
+import { parseTime, systemNow, type S3Options } from "@triarch/recovery";
 import type { Connection } from "./connection.ts";
 
 export interface BackupOptions extends S3Options {

@@ -1,13 +1,8 @@
 // The console's access to the cluster, with the user's credentials and no others. It exists only while a page is open
 // or an action runs.
-import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/access/internal";
+import { connectWith, openCluster, type ClusterConnection, type ClusterTarget } from "@triarch/cluster-api";
 import { seededRng, systemClock } from "@triarch/base";
-import {
-  createKubeClient,
-  loadKubeconfig,
-  type BalancedKubeClient,
-  type ClusterAccess,
-} from "@triarch/client/internal";
+import { createKubeClient, loadKubeconfig, type BalancedKubeClient, type ClusterAccess } from "@triarch/client";
 import { hasFailed, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { cachedRead } from "./lifetime.ts";

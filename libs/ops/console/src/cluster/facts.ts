@@ -1,7 +1,7 @@
 // What the overview and the hosts view are made from.
-import type { NamedHostStatus } from "@triarch/admin/internal";
+import type { NamedHostStatus } from "@triarch/admin";
 import type { Problem, ServerCard } from "@triarch/console-model";
-import type { ClusterObject } from "@triarch/objects";
+import type { ClusterObject } from "@triarch/cluster-api";
 
 export interface ClusterFacts {
   /** `remote`: an administrator's on another machine. `api`: only what the Kubernetes API lets this user read. */

@@ -1,5 +1,5 @@
 // Everything that the open pages share. Nothing here sends a request unless a subscriber reads it.
-import { readForecast } from "@triarch/admin/internal";
+import { readForecast } from "@triarch/admin";
 import { systemClock, systemTimers } from "@triarch/base";
 import type { TrafficPoint } from "@triarch/console-model";
 import type { Forecast } from "@triarch/forecast";

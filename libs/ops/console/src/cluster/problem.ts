@@ -1,4 +1,4 @@
-import { ApiError, TransportError } from "@triarch/client/internal";
+import { ApiError, TransportError } from "@triarch/client";
 import type { Problem } from "@triarch/console-model";
 import { messageOf, OperationError } from "@triarch/reporting";
 

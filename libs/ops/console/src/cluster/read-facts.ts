@@ -1,9 +1,9 @@
 // Reads the state of the cluster as `triarch status` does, which needs no quorum. A user who may not do that gets what
 // the API allows.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin/internal";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin";
 import { systemClock } from "@triarch/base";
-import { topologyOf } from "@triarch/host-files/internal";
+import { topologyOf } from "@triarch/host-files";
 import { ApiFacts } from "./api-facts.ts";
 import type { Connection } from "./connection.ts";
 import { identityOf, type ClusterFacts } from "./facts.ts";
@@ -57,9 +57,9 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
 }
 
 function serverOf(identity: string, { directory }: ClusterConnection): string {
-  const masters = directory?.kind === "local" ? topologyOf(directory).masters : [];
-  const master = masters.find(({ scheduler, controllerManager }) =>
+  const servers = directory?.kind === "local" ? topologyOf(directory).servers : [];
+  const server = servers.find(({ scheduler, controllerManager }) =>
     [scheduler.identity, controllerManager.identity].includes(identity),
   );
-  return master?.name ?? identity;
+  return server?.name ?? identity;
 }

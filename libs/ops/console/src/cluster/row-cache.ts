@@ -1,7 +1,12 @@
 // The objects of one resource as rows of a table, kept current by a watch.
 import { seededRng, systemClock } from "@triarch/base";
-import type { KubeClient, KubeObject, ResourceRef } from "@triarch/client/internal";
-import { createInformer, type SharedInformer } from "@triarch/informer/internal";
+import {
+  createInformer,
+  type KubeClient,
+  type KubeObject,
+  type ResourceRef,
+  type SharedInformer,
+} from "@triarch/client";
 import { systemPlatform } from "@triarch/platform";
 import { cachedRead } from "./lifetime.ts";
 

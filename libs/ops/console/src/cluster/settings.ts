@@ -1,5 +1,5 @@
 // The console's command line, and the flags that make another command reach the same cluster and backups.
-import type { ClusterTarget } from "@triarch/access/internal";
+import type { ClusterTarget } from "@triarch/cluster-api";
 import type { CommandContext } from "@triarch/console-model";
 import type { BackupOptions, BackupSource } from "./backup-source.ts";
 

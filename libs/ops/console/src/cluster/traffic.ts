@@ -1,6 +1,6 @@
 // Scrapes the API servers while the overview is open, and keeps the last minutes.
 import { systemClock } from "@triarch/base";
-import { ApiError } from "@triarch/client/internal";
+import { ApiError } from "@triarch/client";
 import type { TrafficPoint } from "@triarch/console-model";
 import { OperationError } from "@triarch/reporting";
 import type { Connection } from "./connection.ts";

@@ -1,6 +1,6 @@
 // One-time links, and the sessions that they are exchanged for. Both exist only in this process.
 import { hash, randomBytes } from "node:crypto";
-import type { Clock } from "@triarch/base";
+import { BoundedMap, type Clock } from "@triarch/base";
 
 export const linkLifetimeMs = 600_000;
 /** The limit for links, and for sessions. Beyond it, the oldest is dropped. */
@@ -9,8 +9,8 @@ const tokensMax = 32;
 /** Only digests are kept, so the time that a lookup takes reveals nothing about a token. */
 export class Sessions {
   readonly #clock: Clock;
-  readonly #links = new Map<string, number>();
-  readonly #sessions = new Map<string, number>();
+  readonly #links = new BoundedMap<string, number>(tokensMax);
+  readonly #sessions = new BoundedMap<string, number>(tokensMax);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -36,7 +36,6 @@ export class Sessions {
   #issue(tokens: Map<string, number>): string {
     const token = randomBytes(32).toString("hex");
     tokens.set(digestOf(token), this.#clock.monotonicMs());
-    if (tokens.size > tokensMax) tokens.delete(tokens.keys().next().value ?? "");
     return token;
   }
 }

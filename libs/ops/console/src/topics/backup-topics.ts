@@ -1,6 +1,6 @@
 // The backups, and three ways to read them. Each of those opens a snapshot, so they run one at a time.
 import * as z from "zod";
-import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin/internal";
+import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin";
 import { exactJson, type JsonValue } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
 import { pointOptionsOf, type Comparison, type Findings, type ObjectHistory } from "@triarch/console-model";
@@ -13,7 +13,7 @@ import {
   restoreNamespace,
   type HistoryEntry,
   type ObjectOutcome,
-} from "@triarch/recovery/internal";
+} from "@triarch/recovery";
 import { findBackups, fixPoint, type BackupSource } from "../cluster/backup-source.ts";
 import { name, none, optionalName, text } from "../cluster/schemas.ts";
 import type { TopicContext, TopicTable } from "./topic.ts";

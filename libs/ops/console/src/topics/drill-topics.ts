@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { Drills, DrillScenario } from "@triarch/console-model";
 import { allDrills, readDrills, renderDrillPage } from "@triarch/drill";
-import type { DrillObject } from "@triarch/objects";
+import type { DrillObject } from "@triarch/cluster-api";
 import { problemOf } from "../cluster/problem.ts";
 import { none, text } from "../cluster/schemas.ts";
 import type { TopicTable } from "./topic.ts";

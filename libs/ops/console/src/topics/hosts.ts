@@ -1,7 +1,7 @@
 // The hosts view: each host, the operations that span them, and the shared settings. Pure.
-import { describeWait, redact, type NamedHostStatus } from "@triarch/admin/internal";
+import { describeWait, redact, type NamedHostStatus } from "@triarch/admin";
 import type { HostRow, Hosts, OperationRow, Selection, Tone } from "@triarch/console-model";
-import { lifecycleProgress, type RotationProgress } from "@triarch/host-plan";
+import { lifecycleProgress, type RotationProgress } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import type { ClusterFacts } from "../cluster/facts.ts";
 import { maintenanceOf } from "./overview.ts";

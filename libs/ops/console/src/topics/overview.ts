@@ -1,6 +1,6 @@
 // The overview: one sentence, the servers, and what to type when the cluster does not serve. Pure.
 import { commandLine, type Overview, type ServerCard } from "@triarch/console-model";
-import { lifecycleProgress } from "@triarch/host-plan";
+import { lifecycleProgress } from "@triarch/plans";
 import type { ClusterFacts, ServerFacts } from "../cluster/facts.ts";
 
 const problemsMax = 20;

@@ -9,7 +9,7 @@ import {
   type Pod,
   type StatefulSet,
 } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
+import { resourceRefs } from "@triarch/client";
 import type { EventRow, NodeRow, PodRow, RolloutRow } from "@triarch/console-model";
 import type { RowSource } from "../cluster/row-cache.ts";
 

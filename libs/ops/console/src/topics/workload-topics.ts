@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { ApiError, resourcePath, resourceRefs, type KubeClient } from "@triarch/client/internal";
+import { ApiError, resourcePath, resourceRefs, type KubeClient } from "@triarch/client";
 import type { NodeRow, PodRow, Tone } from "@triarch/console-model";
 import { ignoreForbidden } from "../cluster/problem.ts";
 import { name, optionalName, selection } from "../cluster/schemas.ts";

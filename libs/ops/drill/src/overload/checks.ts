@@ -22,7 +22,7 @@ export interface OverloadEvidence {
   readonly result: FloodResult;
   readonly before: ClusterState;
   readonly after: ClusterState;
-  /** The largest growth of a master's resident memory; undefined if no master reported it. */
+  /** The largest growth of a server's resident memory; undefined if no server reported it. */
   readonly memoryGrowthBytes: number | undefined;
 }
 
@@ -45,9 +45,9 @@ export function overloadChecks(evidence: OverloadEvidence): DrillCheck[] {
     check("no Lease is lost", lostLeases.length === 0, lostLeases.join(", ")),
     check("no node becomes NotReady", failedNodes.length === 0, failedNodes.slice(0, 10).join(", ")),
     check(
-      `no master grows by more than ${memoryGrowthMaxMiB} MiB`,
+      `no server grows by more than ${memoryGrowthMaxMiB} MiB`,
       growthMiB !== undefined && growthMiB <= memoryGrowthMaxMiB,
-      growthMiB === undefined ? "no master reported its memory" : `${growthMiB} MiB`,
+      growthMiB === undefined ? "no server reported its memory" : `${growthMiB} MiB`,
     ),
     check(
       `throughput is at least ${throughputShareMin * 100} % of the peak`,

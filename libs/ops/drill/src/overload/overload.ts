@@ -3,8 +3,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Lease, Node } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import { resourceRefs } from "@triarch/client/internal";
-import { connectEtcd } from "@triarch/etcd-grpc/internal";
+import { resourceRefs } from "@triarch/client";
+import { connectEtcd } from "@triarch/etcd-grpc";
 import { systemPlatform } from "@triarch/platform";
 import { get } from "../members.ts";
 import type { Drill, Scenario } from "../scenario.ts";
@@ -107,7 +107,7 @@ async function readState({ client, access, leader }: Drill): Promise<ClusterStat
   return { term: raftTerm, leases, readySince };
 }
 
-/** @returns the result of `run`, and the largest growth of a master's resident memory meanwhile */
+/** @returns the result of `run`, and the largest growth of a server's resident memory meanwhile */
 async function withMemoryGrowth<T>(drill: Drill, run: () => Promise<T>): Promise<[T, number | undefined]> {
   const before = await residentBytes(drill);
   const growths: number[] = [];
@@ -126,7 +126,7 @@ async function withMemoryGrowth<T>(drill: Drill, run: () => Promise<T>): Promise
   return [result, growths.length === 0 ? undefined : Math.max(...growths)];
 }
 
-/** NaN for a master that does not respond in time. */
+/** NaN for a server that does not respond in time. */
 function residentBytes({ servers, access }: Drill): Promise<number[]> {
   const read = async (etcdUrl: string): Promise<number> => {
     const { content } = await get(etcdUrl, "/metrics", access.etcdTls);

@@ -1,4 +1,4 @@
-import { certificateInfo, keyPairPaths } from "@triarch/pki/internal";
+import { certificateInfo, keyPairPaths } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import type { Topology } from "../topology/topology.ts";
 import { caNames } from "../specs/bundle.ts";
@@ -19,7 +19,7 @@ export function certificateStates(
   { platform }: WithPlatform,
 ): Promise<CertificateState[]> {
   const names = [
-    ...(topology.masters.length > 0 ? caNames : ["ca"]),
+    ...(topology.servers.length > 0 ? caNames : ["ca"]),
     ...identitiesOf(topology).map(({ name }) => name),
   ];
   return Promise.all(names.map((name) => certificateState(platform, topology.paths.pki, name, nowMs)));

@@ -1,5 +1,5 @@
 // Issues and renews the certificates of a machine that has the CA keys, and writes the files that embed them.
-import { renderKubeconfig } from "@triarch/client/internal";
+import { renderKubeconfig } from "@triarch/client";
 import {
   dayMs,
   ensureCa,
@@ -11,8 +11,8 @@ import {
   readOptionalFile,
   writePrivateFile,
   type KeyPair,
-} from "@triarch/pki/internal";
-import { typedSettings, type Keyring, type Settings } from "@triarch/host-plan";
+} from "@triarch/pki";
+import { typedSettings, type Keyring, type Settings } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";

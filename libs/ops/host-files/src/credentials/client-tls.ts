@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { readPolledFile } from "@triarch/pki/internal";
+import { readPolledFile } from "@triarch/pki";
 import type { WithPlatform } from "@triarch/platform";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
 

@@ -2,11 +2,11 @@
 // that no Kubernetes identity can open the store, and `front-proxy-ca`, whose client may assert any user's identity.
 import { isIPv4, isIPv6 } from "node:net";
 import { join } from "node:path";
-import type { CertificateNames } from "@triarch/pki/internal";
-import { settingList, typedSettings, type Settings } from "@triarch/host-plan";
+import type { CertificateNames } from "@triarch/pki";
+import { settingList, typedSettings, type Settings } from "@triarch/plans";
 import type { caNames } from "../specs/bundle.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
-import { serviceAddress, type MasterPlan, type Topology } from "../topology/topology.ts";
+import { serviceAddress, type ServerPlan, type Topology } from "../topology/topology.ts";
 
 /** Only servers have a serving certificate with this common name. */
 export const serverCommonName = "kube-apiserver";
@@ -21,10 +21,10 @@ export interface Identity extends CertificateNames {
 }
 
 /** The leaf certificates of this machine. */
-export function identitiesOf({ masters, workers, settings }: Topology): readonly Identity[] {
+export function identitiesOf({ servers, workers, settings }: Topology): readonly Identity[] {
   return [
-    ...(masters.length === 0 ? [] : controlPlaneClients),
-    ...masters.flatMap((master) => masterIdentities(master, settings)),
+    ...(servers.length === 0 ? [] : controlPlaneClients),
+    ...servers.flatMap((server) => serverIdentities(server, settings)),
     ...workers.flatMap(workerIdentities),
   ];
 }
@@ -77,7 +77,7 @@ const controlPlaneClients: readonly Identity[] = [
   client("front-proxy-client", "front-proxy-client", { ca: "front-proxy-ca" }),
 ];
 
-function masterIdentities({ name, addresses }: MasterPlan, settings: Settings): readonly Identity[] {
+function serverIdentities({ name, addresses }: ServerPlan, settings: Settings): readonly Identity[] {
   const names = [...addresses, ...apiServerNames(settings)];
   const member = { commonName: name, dnsNames: ["localhost"], ipAddresses: addresses };
   return [

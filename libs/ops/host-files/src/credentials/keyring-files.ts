@@ -11,7 +11,7 @@ import {
   type RecoveryKey,
   type SecretsKey,
   type SecretsKeys,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import {
   ensureSigningKey,
@@ -23,7 +23,7 @@ import {
   splitCertificates,
   writeKeyPair,
   writePrivateFile,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
 
 export const keyringName = "keyring.json";

@@ -1,9 +1,9 @@
 // Has each component's own program check its extra flags, so that no list of flags exists beside its parser.
-import { differingSettings, programsWithExtraFlags, setting, type Settings } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine/internal";
+import { differingSettings, programsWithExtraFlags, setting, type Settings } from "@triarch/plans";
+import { tryCommand } from "@triarch/machine";
 import { OperationError, usageError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import { programCommand } from "@triarch/supervisor/internal";
+import { programCommand } from "@triarch/supervisor";
 import { extraArguments, flagArguments } from "./component-flags.ts";
 
 interface FlagCheck extends WithPlatform {

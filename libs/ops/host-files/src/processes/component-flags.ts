@@ -1,7 +1,7 @@
 // The flags of each component, for `up`, `server` and `agent` alike. Undefined and empty values are left out.
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { guardPort } from "@triarch/apimachinery";
+import { componentPorts, settingsOfComponent, type Setting } from "@triarch/apimachinery";
 import { guardFolder } from "@triarch/failover";
 import {
   flagsByName,
@@ -10,8 +10,8 @@ import {
   typedSettings,
   type programsWithExtraFlags,
   type Settings,
-} from "@triarch/host-plan";
-import { hostNames } from "@triarch/machine/internal";
+} from "@triarch/plans";
+import { hostNames } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { kubeconfigOf } from "../credentials/identities.ts";
 import { loadBalancerChoice } from "../settings/load-balancers.ts";
@@ -24,7 +24,7 @@ import {
   proxyStateDir,
   criEndpointOf,
   serviceAddress,
-  type MasterPlan,
+  type ServerPlan,
   type Topology,
   type WorkerPlan,
 } from "../topology/topology.ts";
@@ -38,6 +38,11 @@ export function flagArguments(flags: Flags): string[] {
     if (value === undefined || value === false || String(value) === "") return [];
     return value === true ? [`--${name}`] : [`--${name}`, String(value)];
   });
+}
+
+/** The given settings whose rows name the component. */
+function ownSettings(component: NonNullable<Setting["component"]>, settings: Settings): Flags {
+  return Object.fromEntries(settingsOfComponent(component).map((name) => [name, settings[name]]));
 }
 
 /** They follow the supervisor's own flags, and so take precedence. */
@@ -85,8 +90,8 @@ function loadBalancerFlags(settings: Topology["settings"]): Flags {
   };
 }
 
-/** A master's scheduler and controller manager serve metrics at its advertised address, with its certificate. */
-export function serverMetricsFlags({ paths }: Topology, { name, advertise }: MasterPlan): Flags {
+/** A server's scheduler and controller manager serve metrics at its advertised address, with its certificate. */
+export function serverMetricsFlags({ paths }: Topology, { name, advertise }: ServerPlan): Flags {
   const address = advertise?.slice(0, advertise.lastIndexOf(":")).replace(/^\[|\]$/g, "");
   return metricsFlags(address, join(paths.pki, `${name}-apiserver`));
 }
@@ -116,19 +121,12 @@ export function kubeletFlags(platform: Platform, topology: Topology, worker: Wor
     "client-ca": join(paths.pki, "ca.crt"),
     "cluster-dns": serviceAddress(settings, 10),
     "cluster-domain": typedSettings(settings).clusterDomain,
-    "resolv-conf": settings["resolv-conf"],
     "reserved-ports": reservedPorts(topology, worker),
     "vxlan-port": usesWireGuard(settings) ? tunnelPortOf(settings) : settings["vxlan-port"],
-    "default-local-storage-path": settings["default-local-storage-path"],
-    "deleted-volume-retention": settings["deleted-volume-retention"],
+    ...ownSettings("kubelet", settings),
     "guard-dir": nodeFailoverMs(settings) && guardDir(worker),
     "node-labels": [...zone, ...settingList(settings, "node-label")],
     "register-with-taints": worker.registration?.taints ?? settings["node-taint"],
-    "cloud-provider": settings["cloud-provider"],
-    "image-credential-provider-config": settings["image-credential-provider-config"],
-    "image-credential-provider-bin-dir": settings["image-credential-provider-bin-dir"],
-    "private-registry": settings["private-registry"],
-    "provider-id": settings["provider-id"],
     ...(typedSettings(settings).timing === "fast" ? { "lease-period": 1 } : {}),
   };
 }
@@ -140,10 +138,10 @@ export function guardFlags({ paths, settings }: Topology, worker: WorkerPlan): F
     "node-name": worker.name,
     "node-ip": worker.ip,
     // Nodes on a loopback address may share it.
-    port: isLoopback(worker.ip) ? 0 : guardPort,
+    port: isLoopback(worker.ip) ? 0 : componentPorts.guard,
     "state-dir": guardDir(worker),
     "node-failover": settings["node-failover"],
-    "watchdog-device": settings["watchdog-device"],
+    ...ownSettings("node-guard", settings),
     "tls-cert": `${identity}-server.crt`,
     "tls-key": `${identity}-server.key`,
     "client-cert": `${identity}.crt`,
@@ -157,10 +155,10 @@ function guardDir({ dataDir }: WorkerPlan): string {
 }
 
 /** For a kubelet that runs real containers. */
-function machineFlags(platform: Platform, { masters, paths }: Topology, worker: WorkerPlan): Flags {
+function machineFlags(platform: Platform, { servers, paths }: Topology, worker: WorkerPlan): Flags {
   const ownsMachine = worker.enter.length === 0;
   // A quarter of the memory on a server and a tenth elsewhere, up to a limit.
-  const [share, limitMiB] = masters.length > 0 ? [0.25, 1024] : [0.1, 256];
+  const [share, limitMiB] = servers.length > 0 ? [0.25, 1024] : [0.1, 256];
   return {
     "system-reserved": `memory=${Math.min(limitMiB, Math.floor((platform.os.totalmem() * share) / 2 ** 20))}Mi`,
     "pod-max-pids": worker.podPidsMax,
@@ -187,8 +185,7 @@ export function proxyFlags(topology: Topology, worker: WorkerPlan): Flags {
     // A worker in its own network namespace cannot reach a resolver on the host's loopback interface.
     "dns-upstream": topology.hostProxy?.ip,
     "tunnel-peer": topology.hostProxy?.ip,
-    "nodeport-addresses": topology.settings["nodeport-addresses"],
-    "pod-client-cidrs": topology.settings["pod-client-cidrs"],
+    ...ownSettings("kube-proxy", topology.settings),
   };
 }
 
@@ -205,16 +202,16 @@ export function hostProxyFlags(topology: Topology): Flags {
   };
 }
 
-/** The TCP ports of the control plane in the network namespace of a worker, or of the masters. */
-function reservedPorts({ masters, hostProxy, urls, settings }: Topology, worker?: WorkerPlan): string[] {
+/** The TCP ports of the control plane in the network namespace of a worker, or of the servers. */
+function reservedPorts({ servers, hostProxy, urls, settings }: Topology, worker?: WorkerPlan): string[] {
   const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
   const ports = worker === undefined ? [] : [worker.kubeletPort, worker.kubelet.healthPort, worker.proxy.healthPort];
-  if (worker !== undefined && nodeFailoverMs(settings) !== undefined) ports.push(guardPort);
+  if (worker !== undefined && nodeFailoverMs(settings) !== undefined) ports.push(componentPorts.guard);
   if ((worker?.enter.length ?? 0) === 0) {
     const apiPort = portOf(urls.kubectl);
     // The supervisor listens on the port after the API's, also on an agent that allows drills.
-    ports.push(apiPort + 1, ...(masters.length > 0 ? [apiPort] : []));
-    for (const { listen, scheduler, controllerManager } of masters) {
+    ports.push(apiPort + 1, ...(servers.length > 0 ? [apiPort] : []));
+    for (const { listen, scheduler, controllerManager } of servers) {
       ports.push(...[...listen.api, listen.etcd, listen.peer].map(portOf));
       ports.push(scheduler.healthPort, controllerManager.healthPort);
     }
@@ -223,12 +220,12 @@ function reservedPorts({ masters, hostProxy, urls, settings }: Topology, worker?
   return [...new Set(ports.filter((port) => port > 0 && port <= 65_535))].map(String);
 }
 
-function routingFlags({ settings, urls, masters }: Topology): Flags {
+function routingFlags({ settings, urls, servers }: Topology): Flags {
   const serverHosts = urls.apiFromWorkers.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ""));
   const plainRouting = usesWireGuard(settings) ? undefined : settings["pod-routing"];
   return {
     "server-ip": [...serverHosts.filter((host) => isIP(host) !== 0), ...settingList(settings, "virtual-ip")],
-    "virtual-ip": masters.length > 0 ? loadBalancerChoice(settings).virtualIp : undefined,
+    "virtual-ip": servers.length > 0 ? loadBalancerChoice(settings).virtualIp : undefined,
     "cluster-cidr": setting(settings, "cluster-cidr"),
     "service-cidr": setting(settings, "service-cidr"),
     "cluster-domain": typedSettings(settings).clusterDomain,
@@ -240,10 +237,10 @@ function routingFlags({ settings, urls, masters }: Topology): Flags {
 }
 
 /** With another setting too, because a host that leaves WireGuard keeps the tunnel until the last one has left. */
-function wireGuardFlags({ paths, settings, masters, isLocal }: Topology, address: string, identity: string): Flags {
+function wireGuardFlags({ paths, settings, servers, isLocal }: Topology, address: string, identity: string): Flags {
   if (isLocal) return {};
   const { site, privateAddress, directPorts } = placeOf({
-    role: masters.length > 0 ? "server" : "agent",
+    role: servers.length > 0 ? "server" : "agent",
     address,
     settings,
   });

@@ -2,12 +2,12 @@
 import { guardTiming } from "@triarch/failover";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { settingList } from "@triarch/host-plan";
+import { settingList } from "@triarch/plans";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { programCommand, type ProcessSpec } from "@triarch/supervisor/internal";
+import { programCommand, type ProcessSpec } from "@triarch/supervisor";
 import { nodeFailoverMs } from "../settings/node-failover.ts";
 import type { ClusterPaths } from "../specs/cluster-spec.ts";
-import type { ComponentPlan, MasterPlan, Topology, WorkerPlan } from "../topology/topology.ts";
+import type { ComponentPlan, ServerPlan, Topology, WorkerPlan } from "../topology/topology.ts";
 import {
   belowKubeletConfig,
   controllerManagerFlags,
@@ -21,17 +21,17 @@ import {
   serverMetricsFlags,
   type Flags,
 } from "./component-flags.ts";
-import { masterConfig } from "./master-config.ts";
+import { serverConfig } from "./server-config.ts";
 
 /** A process, with what the reconciler needs to know about it. */
 export interface HostProcess extends ProcessSpec {
-  /** The master or worker that it belongs to. */
+  /** The server or worker that it belongs to. */
   readonly host: string;
   /** Changes when the process must be restarted. */
   readonly fingerprint: string;
-  /** A master's configuration, to be written before it starts. */
+  /** A server's configuration, to be written before it starts. */
   readonly config?: { readonly file: string; readonly content: string };
-  /** A file that a master reads for each backup, so that it can change without a restart. */
+  /** A file that a server reads for each backup, so that it can change without a restart. */
   readonly bundle?: { readonly file: string; readonly content: string };
 }
 
@@ -45,11 +45,11 @@ const flagsWithoutRestart = ["--server-ip", "--reserved-ports"];
  * By default, glibc raises these thresholds to the largest block that was freed, up to 32 MiB. It then never returns the
  * memory of large requests, which lies between the objects of the watch caches.
  */
-const masterAllocator = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024), MALLOC_TRIM_THRESHOLD_: String(1024 * 1024) };
+const serverAllocator = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024), MALLOC_TRIM_THRESHOLD_: String(1024 * 1024) };
 
-/** Every process to run. A master that has no member yet has none. */
+/** Every process to run. A server that has no member yet has none. */
 export function processesOf(topology: Topology, { platform }: WithPlatform): readonly HostProcess[] {
-  const { masters, workers, hostProxy } = topology;
+  const { servers, workers, hostProxy } = topology;
   const ownedBy =
     (host: string) =>
     (spec: ProcessSpec): HostProcess => {
@@ -62,16 +62,16 @@ export function processesOf(topology: Topology, { platform }: WithPlatform): rea
       const hasGuard = spec.command.includes("--reserved-ports") && nodeFailoverMs(topology.settings) !== undefined;
       return { ...spec, host, fingerprint: [...words, ...virtualIp, ...(hasGuard ? ["guard"] : [])].join("\0") };
     };
-  const members = masters.filter(({ store }) => store !== undefined);
-  const seenBy = ({ logLevel }: MasterPlan): Topology =>
+  const members = servers.filter(({ store }) => store !== undefined);
+  const seenBy = ({ logLevel }: ServerPlan): Topology =>
     logLevel === undefined ? topology : { ...topology, settings: { ...topology.settings, "log-level": logLevel } };
   const proxies =
     hostProxy === undefined ? [] : [component(topology, "kube-proxy", hostProxy, hostProxyFlags(topology))];
   return [
-    ...members.map((master) => masterProcess(seenBy(master), master)),
-    ...members.flatMap((master) => electedProcesses(seenBy(master), master).map(ownedBy(master.name))),
+    ...members.map((server) => serverProcess(seenBy(server), server)),
+    ...members.flatMap((server) => electedProcesses(seenBy(server), server).map(ownedBy(server.name))),
     ...workers.flatMap((worker) => workerProcesses(platform, topology, worker).map(ownedBy(worker.name))),
-    ...proxies.map(ownedBy(masters[0]?.name ?? "")),
+    ...proxies.map(ownedBy(servers[0]?.name ?? "")),
   ];
 }
 
@@ -83,21 +83,21 @@ export function guardOf(topology: Topology): HostProcess | undefined {
   return { ...spec, host: worker.name, fingerprint: spec.command.join("\0") };
 }
 
-/** The generated configuration file of a master. */
-export function configFileOf(paths: ClusterPaths, master: string): string {
-  return join(paths.config, `${master}.yaml`);
+/** The generated configuration file of a server. */
+export function configFileOf(paths: ClusterPaths, server: string): string {
+  return join(paths.config, `${server}.yaml`);
 }
 
-function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
-  const file = configFileOf(topology.paths, master.name);
-  const config = masterConfig(topology, master);
+function serverProcess(topology: Topology, server: ServerPlan): HostProcess {
+  const file = configFileOf(topology.paths, server.name);
+  const config = serverConfig(topology, server);
   const args = flagArguments({ config: file, "log-level": topology.settings["log-level"] });
   return {
-    name: master.process,
-    host: master.name,
-    group: "master",
+    name: server.process,
+    host: server.name,
+    group: "apiserver",
     command: [...programCommand("apiserver"), ...args],
-    env: masterAllocator,
+    env: serverAllocator,
     // A running member has the other members in its log.
     fingerprint: JSON.stringify([args, { ...config, initialCluster: undefined, clusterId: undefined }]),
     config: { file, content: stringify(config) },
@@ -105,18 +105,18 @@ function masterProcess(topology: Topology, master: MasterPlan): HostProcess {
   };
 }
 
-function electedProcesses(topology: Topology, master: MasterPlan): ProcessSpec[] {
-  const { scheduler, controllerManager } = master;
-  const server = topology.urls.api[topology.masters.findIndex(({ name }) => name === master.name)];
+function electedProcesses(topology: Topology, apiServer: ServerPlan): ProcessSpec[] {
+  const { scheduler, controllerManager } = apiServer;
+  const server = topology.urls.api[topology.servers.findIndex(({ name }) => name === apiServer.name)];
   const elected = (
     program: "scheduler" | "controller-manager",
-    plan: MasterPlan["scheduler"],
+    plan: ServerPlan["scheduler"],
     flags: Flags,
   ): ProcessSpec => ({
     ...component(topology, program, plan, {
       ...flags,
       "leader-elect-server": server,
-      ...serverMetricsFlags(topology, master),
+      ...serverMetricsFlags(topology, apiServer),
     }),
     group: "control",
     lease: { name: `kube-${program}`, identity: plan.identity },

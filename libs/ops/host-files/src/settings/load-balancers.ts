@@ -1,7 +1,7 @@
 // Which addresses LoadBalancer Services get, from `load-balancer-pool`, `virtual-ip` and `ingress`.
 import { ingressService } from "@triarch/apimachinery";
-import { typedSettings, type Settings } from "@triarch/host-plan";
-import { usageError } from "@triarch/reporting";
+import { typedSettings, type Settings } from "@triarch/plans";
+import { SettingError } from "./setting-error.ts";
 
 export interface LoadBalancerChoice {
   /** The pool without the hosts' addresses, or `none`. Undefined if the operator has not set one. */
@@ -33,13 +33,20 @@ export function loadBalancerChoice(settings: Settings): LoadBalancerChoice {
 export function checkIngress(settings: Settings): void {
   const { ingress, traefikArg, traefikImage } = typedSettings(settings);
   if (traefikImage !== undefined && !/^[a-z\d][\w.:/-]*(@sha256:[a-f\d]{64})?$/i.test(traefikImage))
-    throw usageError(`--traefik-image must name an image, such as traefik:v3.7, not ${JSON.stringify(traefikImage)}`);
+    throw new SettingError(
+      { names: ["traefik-image"] },
+      `--traefik-image must name an image, such as traefik:v3.7, not ${JSON.stringify(traefikImage)}`,
+    );
   if (traefikArg.length > 0 && ingress === undefined)
-    throw usageError(
+    throw new SettingError(
+      { names: ["traefik-arg"] },
       "--traefik-arg needs --ingress",
       "set ingress to traefik, or to none to keep the arguments for later",
     );
   const malformed = traefikArg.find((arg) => !/^(--)?[a-z][\w.[\]-]*(=|$)/i.test(arg));
   if (malformed !== undefined)
-    throw usageError(`--traefik-arg must be NAME=VALUE, such as log.level=DEBUG, not ${JSON.stringify(malformed)}`);
+    throw new SettingError(
+      { names: ["traefik-arg"], item: malformed },
+      `--traefik-arg must be NAME=VALUE, such as log.level=DEBUG, not ${JSON.stringify(malformed)}`,
+    );
 }

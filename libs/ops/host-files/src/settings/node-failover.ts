@@ -1,4 +1,4 @@
-import { typedSettings, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Settings } from "@triarch/plans";
 
 /** Undefined if it is off. */
 export function nodeFailoverMs(settings: Settings): number | undefined {

@@ -12,10 +12,11 @@ import {
   parsePortRange,
 } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
+import { readUserFile } from "@triarch/config-file";
 import type { WithPlatform } from "@triarch/platform";
-import { parseLogLevels } from "@triarch/telemetry/internal";
+import { parseLogLevels } from "@triarch/telemetry";
 import {
-  isList,
+  isListSetting,
   setting,
   settingList,
   settingNames,
@@ -24,13 +25,15 @@ import {
   type SettingName,
   type Settings,
   type SettingType,
-} from "@triarch/host-plan";
-import { OperationError, usageError } from "@triarch/reporting";
+} from "@triarch/plans";
+import { messageOf, OperationError, usageError } from "@triarch/reporting";
 import { checkIngress } from "./load-balancers.ts";
 import { nodeFailoverMs } from "./node-failover.ts";
 import { packRegistryFile } from "./private-registry.ts";
+import { readSettingFile } from "./shared-files.ts";
 import { checkSites } from "./sites.ts";
 import { checkVirtualIp } from "./virtual-ip.ts";
+import { SettingError } from "./setting-error.ts";
 
 /** A lower-case DNS subdomain, as Kubernetes requires of node names. */
 export function isDnsName(value: string): boolean {
@@ -48,6 +51,10 @@ const isCount = (value: string): boolean => /^[1-9]\d{0,14}$/.test(value);
 
 const isNetworkList = (value: string): boolean =>
   value.split(",").every((cidr) => parseIpRange(cidr.trim()) !== undefined);
+
+/** Lists whose items cannot contain a comma. */
+const splitNames: readonly SettingName[] = ["tls-san", "node-label", "node-taint"];
+const joinedTypes: readonly SettingType[] = ["cidrs", "networks", "addresses", "pool", "levels"];
 
 const formats: { readonly [Type in SettingType]?: readonly [expected: string, isValid: (value: string) => boolean] } = {
   name: ["a lower-case DNS name", isDnsName],
@@ -102,12 +109,21 @@ export function parseSettings(
       throw usageError(`${label} is not a known key`, "keys are the flag names that --help lists");
     const parse = (value: unknown): string => parseValue(name, value, label, source.folder);
     const split = (value: unknown): unknown[] =>
-      (name === "tls-san" || settingTable[name].type === "plugins") && typeof value === "string"
+      (splitNames.includes(name) || settingTable[name].type === "plugins") && typeof value === "string"
         ? value.split(",").map((item) => item.trim())
         : [value];
-    return [name, isList(name) ? [given].flat().flatMap(split).map(parse).filter(Boolean) : parse(given)] as const;
+    return [
+      name,
+      isListSetting(name) ? [given].flat().flatMap(split).map(parse).filter(Boolean) : parse(joined(name, given)),
+    ] as const;
   });
   return Object.fromEntries(entries);
+}
+
+/** A setting that holds several items with commas between them may be a list in a file. */
+function joined(name: SettingName, given: unknown): unknown {
+  const isTextList = Array.isArray(given) && given.every((item) => typeof item === "string");
+  return isTextList && joinedTypes.includes(settingTable[name].type) ? given.join(",") : given;
 }
 
 function parseValue(name: SettingName, given: unknown, label: string, folder: string): string {
@@ -157,27 +173,49 @@ function checkConsistency(settings: Settings): void {
       pods.first < services.first + services.size &&
       services.first < pods.first + pods.size
     ) {
-      throw usageError("--cluster-cidr and --service-cidr overlap");
+      throw new SettingError({ names: ["cluster-cidr", "service-cidr"] }, "--cluster-cidr and --service-cidr overlap");
     }
     if (pods.family === "IPv4" && (maskSize > 30 || pods.size < 2 ** (32 - maskSize))) {
-      throw usageError(`--node-cidr-mask-size ${maskSize} must be between the prefix length of --cluster-cidr and 30`);
+      throw new SettingError(
+        { names: ["node-cidr-mask-size", "cluster-cidr"] },
+        `--node-cidr-mask-size ${maskSize} must be between the prefix length of --cluster-cidr and 30`,
+      );
     }
   }
   if (parsePortRange(setting(settings, "service-node-port-range")) === undefined)
-    throw usageError("--service-node-port-range must be a range of ports, such as 30000-32767");
-  if (certificateLifetimeMs < 10_000) throw usageError("--certificate-lifetime must be at least 10s");
+    throw new SettingError(
+      { names: ["service-node-port-range"] },
+      "--service-node-port-range must be a range of ports, such as 30000-32767",
+    );
+  if (certificateLifetimeMs < 10_000)
+    throw new SettingError({ names: ["certificate-lifetime"] }, "--certificate-lifetime must be at least 10s");
   const failoverMs = nodeFailoverMs(settings);
   if (failoverMs !== undefined && (failoverMs < 5_000 || failoverMs > 300_000))
-    throw usageError("--node-failover must be between 5s and 5m", "use 10s, or 0 to turn it off");
+    throw new SettingError(
+      { names: ["node-failover"] },
+      "--node-failover must be between 5s and 5m",
+      "use 10s, or 0 to turn it off",
+    );
   if (watchdogDevice?.startsWith("/") === false && watchdogDevice !== "softdog")
-    throw usageError("--watchdog-device must be softdog or an absolute path, such as /dev/watchdog");
+    throw new SettingError(
+      { names: ["watchdog-device"] },
+      "--watchdog-device must be softdog or an absolute path, such as /dev/watchdog",
+    );
   if (!settings["image-credential-provider-config"] !== !settings["image-credential-provider-bin-dir"])
-    throw usageError("--image-credential-provider-config and --image-credential-provider-bin-dir need each other");
-  const usesOidc = Object.keys(settings).some((name) => name.startsWith("oidc-"));
+    throw new SettingError(
+      { names: ["image-credential-provider-config", "image-credential-provider-bin-dir"] },
+      "--image-credential-provider-config and --image-credential-provider-bin-dir need each other",
+    );
+  const oidc = givenWith(settings, "oidc-");
+  const usesOidc = oidc.length > 0;
   if (usesOidc && !(settings["oidc-issuer-url"] && settings["oidc-client-id"]))
-    throw usageError("OIDC needs both --oidc-issuer-url and --oidc-client-id");
+    throw new SettingError({ names: oidc }, "OIDC needs both --oidc-issuer-url and --oidc-client-id");
   if (usesOidc && settings["authentication-config"])
-    throw usageError("--authentication-config cannot be combined with --oidc-* flags", "list the issuer in the file");
+    throw new SettingError(
+      { names: ["authentication-config"] },
+      "--authentication-config cannot be combined with --oidc-* flags",
+      "list the issuer in the file",
+    );
   checkWebhooks(settings);
   checkAdmission(settings);
   checkVirtualIp(settings);
@@ -185,24 +223,35 @@ function checkConsistency(settings: Settings): void {
   checkSites(settings);
 }
 
+function givenWith(settings: Settings, prefix: string): SettingName[] {
+  return settingNames.filter((name) => name.startsWith(prefix) && name in settings);
+}
+
 function checkWebhooks(settings: Settings): void {
   for (const prefix of ["authentication-token-webhook", "authorization-webhook"] as const) {
-    const given = Object.keys(settings).find((name) => name.startsWith(prefix));
+    const [given] = givenWith(settings, prefix);
     if (given !== undefined && !settings[`${prefix}-config-file`])
-      throw usageError(`--${given} needs --${prefix}-config-file`);
+      throw new SettingError({ names: [given] }, `--${given} needs --${prefix}-config-file`);
   }
   if (settings["authorization-config"] && settings["authorization-webhook-config-file"]) {
     const message = "--authorization-config cannot be combined with --authorization-webhook-* flags";
-    throw usageError(message, "list the webhook in the file");
+    throw new SettingError({ names: ["authorization-config"] }, message, "list the webhook in the file");
   }
 }
 
 function checkAdmission(settings: Settings): void {
   const enable = typedSettings(settings).enableAdmissionPlugins;
   const problem = admissionChoiceProblem({ enable, disable: typedSettings(settings).disableAdmissionPlugins });
-  if (problem !== undefined) throw usageError(`--${problem.list}-admission-plugins ${problem.message}`);
+  if (problem !== undefined)
+    throw new SettingError(
+      { names: [`${problem.list}-admission-plugins`], item: problem.plugin },
+      `--${problem.list}-admission-plugins ${problem.message}`,
+    );
   if (enable.includes("EventRateLimit") && !settings["admission-control-config-file"])
-    throw usageError("EventRateLimit needs its limits in --admission-control-config-file");
+    throw new SettingError(
+      { names: ["enable-admission-plugins"], item: "EventRateLimit" },
+      "EventRateLimit needs its limits in --admission-control-config-file",
+    );
 }
 
 function isCidrList(value: string): boolean {
@@ -224,7 +273,7 @@ function isLogLevel(value: string): boolean {
   }
 }
 
-/** @throws OperationError when a setting names a file that cannot be read, or an invalid registries.yaml */
+/** @throws OperationError when a setting names a file that cannot be read or is too large, or an invalid registries.yaml */
 export async function requireFiles(settings: Settings, { platform }: WithPlatform): Promise<void> {
   for (const name of settingNames.filter((key) => settingTable[key].type.startsWith("file"))) {
     for (const file of settingList(settings, name)) {
@@ -233,7 +282,12 @@ export async function requireFiles(settings: Settings, { platform }: WithPlatfor
           remedy: `correct the path, or clear the setting with --${name} ""`,
         });
       });
-      if (name === "private-registry") await packRegistryFile(platform, file, await platform.files.readFile(file));
+      if (name === "private-registry")
+        await packRegistryFile(platform, file, await readSettingFile(platform, name, file));
+      else
+        await readUserFile(file, { platform }).catch((error: unknown) => {
+          throw usageError(`--${name}: ${messageOf(error)}`);
+        });
     }
   }
 }

@@ -1,9 +1,9 @@
 // The setting private-registry names a registries.yaml, which names further files. Hosts keep them packed as one.
 import { join } from "node:path";
-import { typedSettings, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Settings } from "@triarch/plans";
 import { bytesText, messageOf, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { digestOf, sharedFileBytesMax, sharedFilePath, SharedFiles } from "./shared-files.ts";
+import { digestOf, readSettingFile, sharedFileBytesMax, sharedFilePath, SharedFiles } from "./shared-files.ts";
 
 /** @throws OperationError "usage" */
 export async function packRegistryFile(platform: Platform, file: string, content: Uint8Array): Promise<Uint8Array> {
@@ -26,7 +26,7 @@ export async function isPackedRegistryFile(content: Uint8Array): Promise<boolean
 export async function withPackedRegistryFile(platform: Platform, settings: Settings, pki: string): Promise<Settings> {
   const { privateRegistry: file } = typedSettings(settings);
   if (file === undefined) return settings;
-  const content = await platform.files.readFile(file);
+  const content = await readSettingFile(platform, "private-registry", file);
   if (file.startsWith(join(pki, "/")) && (await isPackedRegistryFile(content))) return settings;
   const packed = await packRegistryFile(platform, file, content);
   const files = new SharedFiles(pki, { platform });

@@ -1,19 +1,35 @@
 // Settings that name files are shared by digest. Servers keep the content in pki/files/ and pass it to each other.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { writePrivateFile } from "@triarch/pki/internal";
+import { ConfigFileError, readUserFile } from "@triarch/config-file";
+import { writePrivateFile } from "@triarch/pki";
 import {
   isFileSetting,
-  isList,
+  isListSetting,
   settingList,
   settingTable,
   shareableNames,
+  type SettingName,
   type Settings,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import type { Platform, WithPlatform } from "@triarch/platform";
+import { messageOf, OperationError, usageError } from "@triarch/reporting";
 
 export const sharedFileBytesMax = 256 * 1024;
+
+/** A file that is to be shared. @throws OperationError "unreadable" | "usage" */
+export function readSettingFile(platform: Platform, name: SettingName, path: string): Promise<Uint8Array> {
+  return readUserFile(path, { platform, bytesMax: sharedFileBytesMax }).catch((error: unknown) => {
+    const remedy = "nothing was changed";
+    if (!(error instanceof ConfigFileError)) throw error;
+    if (error.failure.code === "tooLarge") throw usageError(`${name}: ${path} ${error.failure.problems[0]}`, remedy);
+    throw new OperationError("unreadable", `${name}: cannot read ${path}: ${messageOf(error.cause)}`, {
+      remedy,
+      cause: error,
+    });
+  });
+}
 
 export function digestOf(content: Uint8Array): string {
   return `sha256:${hash("sha256", content)}`;
@@ -49,7 +65,7 @@ export class SharedFiles {
             settingList(settings, name).map((path) => this.#digestAt(path, settingTable[name].reloaded)),
           )
         : undefined;
-      shared[name] = digests === undefined ? value : isList(name) ? digests : digests.join();
+      shared[name] = digests === undefined ? value : isListSetting(name) ? digests : digests.join();
     }
     return shared;
   }

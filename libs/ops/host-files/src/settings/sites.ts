@@ -1,7 +1,8 @@
 // The settings of a cluster that spans sites: WireGuard, private addresses and agents behind routers.
 import { isBehindRouter, type HostPlace } from "@triarch/apimachinery";
-import { typedSettings, type HostRole, type Settings } from "@triarch/host-plan";
+import { typedSettings, type HostRole, type Settings } from "@triarch/plans";
 import { usageError, type OperationError } from "@triarch/reporting";
+import { SettingError } from "./setting-error.ts";
 
 export function usesWireGuard(settings: Settings): boolean {
   return typedSettings(settings).podRouting === "wireguard";
@@ -39,17 +40,34 @@ export function mayBeBehindNat(settings: Settings): boolean {
  */
 export function checkSites(settings: Settings): void {
   const { privateAddress, behindRouter, site, zone, bindAddress, advertiseAddress, runtime } = typedSettings(settings);
-  const flag = behindRouter ? "--behind-router" : "--private-address";
+  const name = behindRouter ? "behind-router" : "private-address";
   if (site !== undefined && privateAddress === undefined)
-    throw usageError("--site needs --private-address", "give the address at which the site's hosts reach this one");
+    throw new SettingError(
+      { names: ["site"] },
+      "--site needs --private-address",
+      "give the address at which the site's hosts reach this one",
+    );
   if (!mayBeBehindNat(settings)) return;
-  if (runtime === "hollow") throw usageError(`${flag} cannot be combined with --runtime hollow`);
+  if (runtime === "hollow")
+    throw new SettingError({ names: [name] }, `--${name} cannot be combined with --runtime hollow`);
   if (bindAddress !== undefined)
-    throw usageError(`${flag} cannot be combined with --bind-address`, "the host listens on both of its addresses");
+    throw new SettingError(
+      { names: [name] },
+      `--${name} cannot be combined with --bind-address`,
+      "the host listens on both of its addresses",
+    );
   if (behindRouter && advertiseAddress !== undefined && !isBehindRouter({ address: advertiseAddress }))
-    throw usageError("--behind-router cannot be combined with --advertise-address", "the agent chooses its address");
+    throw new SettingError(
+      { names: ["behind-router"] },
+      "--behind-router cannot be combined with --advertise-address",
+      "the agent chooses its address",
+    );
   if (privateAddress !== undefined && (site ?? zone) === undefined)
-    throw usageError("--private-address needs --site or --zone", "name the place whose hosts share that network");
+    throw new SettingError(
+      { names: ["private-address"] },
+      "--private-address needs --site or --zone",
+      "name the place whose hosts share that network",
+    );
 }
 
 export function localWireGuardError(): OperationError {

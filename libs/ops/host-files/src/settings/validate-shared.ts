@@ -1,11 +1,11 @@
 import {
   isFileSetting,
-  isList,
+  isListSetting,
   settingList,
   settingTable,
   shareableNames,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { usageError } from "@triarch/reporting";
 import { mergeSettings, parseSettings } from "./parse-settings.ts";
 import { isDigest } from "./shared-files.ts";
@@ -23,8 +23,8 @@ export function validateSharedSettings(settings: SharedSettings, current: Shared
       throw usageError(`${key} ${cause}`, "`triarch config get --all` lists the shared settings");
     }
     const values = settingList(settings, name);
-    if (Array.isArray(settings[name]) !== isList(name))
-      throw usageError(`${name} must be ${isList(name) ? "a list" : "a single value"}`);
+    if (Array.isArray(settings[name]) !== isListSetting(name))
+      throw usageError(`${name} must be ${isListSetting(name) ? "a list" : "a single value"}`);
     if (values.some((value) => value === "")) throw usageError(`${name} is empty`, "remove the key to get the default");
     if (!isFileSetting(name)) parseSettings({ [name]: settings[name] }, { names: [name], prefix: "", folder: "." });
     else if (!values.every(isDigest))

@@ -1,7 +1,8 @@
 // Validates `virtual-ip` from the settings alone. Each server also compares it with its interfaces.
 import { containsAddress, parseIpRange, parseLoadBalancerPool } from "@triarch/apimachinery";
-import { clusterNetworks, typedSettings, type Settings } from "@triarch/host-plan";
+import { clusterNetworks, typedSettings, type Settings } from "@triarch/plans";
 import { usageError, type OperationError } from "@triarch/reporting";
+import { SettingError } from "./setting-error.ts";
 
 /** Unspecified, loopback, link-local, multicast and reserved addresses. */
 const unusableRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::/127", "fe80::/10", "ff00::/8"];
@@ -12,7 +13,11 @@ export function checkVirtualIp(settings: Settings): void {
   const parsed = parseIpRange(address);
   if (parsed === undefined) return;
   const reject = (cause: string) =>
-    usageError(`--virtual-ip ${address} ${cause}`, "choose an unused address in the servers' subnet");
+    new SettingError(
+      { names: ["virtual-ip"] },
+      `--virtual-ip ${address} ${cause}`,
+      "choose an unused address in the servers' subnet",
+    );
   const isIn = (ranges: readonly string[]): boolean => ranges.some((cidr) => containsAddress(cidr, address));
   if (isIn(unusableRanges)) throw reject("is not a unicast address that other machines can reach");
   for (const { name, cidrs } of clusterNetworks(settings)) {
@@ -20,7 +25,8 @@ export function checkVirtualIp(settings: Settings): void {
   }
   for (const { family, first, last } of parseLoadBalancerPool(loadBalancerPool)?.spans ?? []) {
     if (family === parsed.family && first <= parsed.first && parsed.first <= last)
-      throw usageError(
+      throw new SettingError(
+        { names: ["virtual-ip"] },
         `--virtual-ip ${address} is inside --load-balancer-pool`,
         "leave it out of the ranges; the word virtual-ip in the pool lets Services share it",
       );

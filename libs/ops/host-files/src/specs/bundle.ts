@@ -1,8 +1,8 @@
 // What a bundle carries beside the snapshot: manifest.json, pki/ with the keys and the ledger, and files/ with the
 // files that settings name. Leaf certificates are left out: they are issued for the new addresses at the next start.
 import { join } from "node:path";
-import type { BundleDescription } from "@triarch/backup-io";
-import { authorityNames, settingList, settingNames, settingTable, type Settings } from "@triarch/host-plan";
+import type { BundleDescription } from "@triarch/backups";
+import { authorityNames, settingList, settingNames, settingTable, type Settings } from "@triarch/plans";
 import type { ClusterSpec, Runtime } from "./cluster-spec.ts";
 import type { HostSpec } from "./host-spec.ts";
 
@@ -62,9 +62,9 @@ export function describeBundle(spec: ClusterSpec | HostSpec, root: string): Bund
   const common = { formatVersion: 1, clusterId: spec.clusterId, settings } as const;
   if ("role" in spec)
     return { files, manifest: { ...common, incarnation: spec.incarnation?.number } satisfies BundleManifest };
-  const { masters, workers, runtime, balancedPort: basePort } = spec;
+  const { masters: servers, workers, runtime, balancedPort: basePort } = spec;
   const local = {
-    masters: masters.length,
+    masters: servers.length,
     workers: workers.filter(({ pool }) => pool === undefined).length,
     runtime,
     basePort,

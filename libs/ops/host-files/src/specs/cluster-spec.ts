@@ -1,32 +1,33 @@
 // The description of a local cluster, stored as `cluster.json` in its data directory. The first `up` creates it and
 // later starts read it, so that ports, names and identities are stable.
 import { join } from "node:path";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
-import type { Settings } from "@triarch/host-plan";
+import { componentPorts } from "@triarch/apimachinery";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
+import type { Settings } from "@triarch/plans";
 import { isCode, messageOf, OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import { supervisorPaths } from "@triarch/supervisor/internal";
+import { supervisorPaths } from "@triarch/supervisor";
 import type { MemberState, SettingsState } from "./stored-state.ts";
 import { otherOwnerError } from "./other-owner.ts";
 
 export type Runtime = "docker" | "cri" | "hollow";
 
-export interface MasterSpec extends MemberState {
+export interface ServerSpec extends MemberState {
   readonly name: string;
   readonly apiPort: number;
   readonly etcdPort: number;
   readonly peerPort: number;
   readonly schedulerHealthPort: number;
   readonly controllerManagerHealthPort: number;
-  /** The address at which workers and pods reach this master, on port 6443. Absent with the hollow runtime. */
+  /** The address at which workers and pods reach this server, on port 6443. Absent with the hollow runtime. */
   readonly advertiseIp?: string;
-  /** Hexadecimal; see `ClusterSpec.storeId`. Absent beside a `storeId` while the master has no member. */
+  /** Hexadecimal; see `ClusterSpec.storeId`. Absent beside a `storeId` while the server has no member. */
   readonly memberId?: string | undefined;
   /** It was added to a running cluster, so it starts with an empty log and receives its state from the leader. */
   readonly joined?: true | undefined;
 }
 
-export interface WorkerSpec {
+export interface AgentSpec {
   readonly name: string;
   readonly ip: string;
   readonly kubeletPort: number;
@@ -48,17 +49,17 @@ export interface ClusterSpec extends SettingsState {
   readonly balancerHealthPort: number;
   readonly hostProxyHealthPort: number;
   /**
-   * The store's own cluster id, hexadecimal. Set by the first change of membership, together with each master's
-   * `memberId`: until then the ids follow from the masters' peer addresses.
+   * The store's own cluster id, hexadecimal. Set by the first change of membership, together with each server's
+   * `memberId`: until then the ids follow from the servers' peer addresses.
    */
   readonly storeId?: string;
   /** The settings given to `up`; absent ones have their defaults. */
   readonly settings?: Settings;
-  readonly masters: readonly MasterSpec[];
-  readonly workers: readonly WorkerSpec[];
+  readonly masters: readonly ServerSpec[];
+  readonly workers: readonly AgentSpec[];
 }
 
-export const limits = { mastersMax: 7, workersMax: 20 } as const;
+export const limits = { serversMax: 7, agentsMax: 20 } as const;
 
 export const networks = {
   podCidr: "10.244.0.0/16",
@@ -67,7 +68,7 @@ export const networks = {
   nodePrefix: "10.254.0",
 } as const;
 
-/** Port at which masters are reached on their advertise addresses. */
+/** Port at which servers are reached on their advertise addresses. */
 export const advertisedApiPort = 6443;
 
 export function newClusterSpec(
@@ -88,38 +89,38 @@ export function newClusterSpec(
     balancerHealthPort: basePort + 8,
     hostProxyHealthPort: basePort + 9,
     masters: range(options.masters).map((i) => ({
-      ...masterInSlot({ basePort, runtime, name: `m${i + 1}`, slot: i }),
+      ...serverInSlot({ basePort, runtime, name: `m${i + 1}`, slot: i }),
       storeState: "new",
     })),
-    workers: range(options.workers).map((i) => workerInSlot({ basePort, runtime, name: `w${i + 1}`, slot: i })),
+    workers: range(options.workers).map((i) => agentInSlot({ basePort, runtime, name: `w${i + 1}`, slot: i })),
   };
 }
 
 /** A worker with containers has an address of its own, and a hollow one has ports of its own. */
-export function workerInSlot(options: {
+export function agentInSlot(options: {
   readonly basePort: number;
   readonly runtime: Runtime;
   readonly name: string;
   readonly slot: number;
-}): WorkerSpec {
+}): AgentSpec {
   const { basePort, runtime, name, slot } = options;
   const hasContainers = runtime !== "hollow";
   return {
     name,
     ip: hasContainers ? `${networks.nodePrefix}.${101 + slot}` : "127.0.0.1",
-    kubeletPort: hasContainers ? 10250 : basePort + 50 + slot,
-    kubeletHealthPort: hasContainers ? 10248 : basePort + 70 + slot,
-    proxyHealthPort: hasContainers ? 10249 : basePort + 90 + slot,
+    kubeletPort: hasContainers ? componentPorts.kubelet : basePort + 50 + slot,
+    kubeletHealthPort: hasContainers ? componentPorts.kubeletHealth : basePort + 70 + slot,
+    proxyHealthPort: hasContainers ? componentPorts.proxyMetrics : basePort + 90 + slot,
   };
 }
 
-/** Slots count from 0; a master's ports and address follow from its own. */
-export function masterInSlot(options: {
+/** Slots count from 0; a server's ports and address follow from its own. */
+export function serverInSlot(options: {
   readonly basePort: number;
   readonly runtime: Runtime;
   readonly name: string;
   readonly slot: number;
-}): MasterSpec {
+}): ServerSpec {
   const { basePort, runtime, name, slot } = options;
   return {
     name,
@@ -132,16 +133,16 @@ export function masterInSlot(options: {
   };
 }
 
-export function peerUrlOf(master: MasterSpec): string {
-  return `https://127.0.0.1:${master.peerPort}`;
+export function peerUrlOf(server: ServerSpec): string {
+  return `https://127.0.0.1:${server.peerPort}`;
 }
 
-export function etcdUrlOf(master: MasterSpec): string {
-  return `https://127.0.0.1:${master.etcdPort}`;
+export function etcdUrlOf(server: ServerSpec): string {
+  return `https://127.0.0.1:${server.etcdPort}`;
 }
 
-export function slotOf(spec: ClusterSpec, master: MasterSpec): number {
-  return master.apiPort - spec.balancedPort - 1;
+export function slotOf(spec: ClusterSpec, server: ServerSpec): number {
+  return server.apiPort - spec.balancedPort - 1;
 }
 
 /** Ports that the cluster's processes take on the machine's own loopback address. */
@@ -151,14 +152,14 @@ export function hostPorts(spec: ClusterSpec): readonly number[] {
     spec.balancedPort,
     spec.balancerHealthPort,
     ...(spec.runtime !== "hollow" ? [spec.hostProxyHealthPort] : workerPorts),
-    ...spec.masters.flatMap(masterPorts),
+    ...spec.masters.flatMap(serverPorts),
   ];
 }
 
-export function masterPorts(master: MasterSpec): readonly number[] {
+export function serverPorts(server: ServerSpec): readonly number[] {
   return [
-    ...[master.apiPort, master.etcdPort, master.peerPort],
-    ...[master.schedulerHealthPort, master.controllerManagerHealthPort],
+    ...[server.apiPort, server.etcdPort, server.peerPort],
+    ...[server.schedulerHealthPort, server.controllerManagerHealthPort],
   ];
 }
 

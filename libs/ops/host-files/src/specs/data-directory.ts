@@ -1,6 +1,6 @@
 // Recognises what a data directory holds, so that every command either serves it or says why not.
 import { join } from "node:path";
-import { replacementPaths } from "@triarch/backup-io";
+import { replacementPaths } from "@triarch/backups";
 import { isCode, messageOf, OperationError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { clusterPaths, requireClusterSpec, type ClusterPaths, type ClusterSpec } from "./cluster-spec.ts";

@@ -1,6 +1,6 @@
 // host.json as the plan's model, and back.
 import { assertDefined } from "@triarch/base";
-import { clusterIdOf, memberIdOf } from "@triarch/etcd-server/internal";
+import { clusterIdOf, memberIdOf } from "@triarch/etcd-server";
 import {
   firstIncarnation,
   nextIncarnationNumber,
@@ -10,7 +10,7 @@ import {
   type HostChange,
   type Membership,
   type Settings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import { ownEndpoint, type HostSpec, type StoreIdentity } from "./host-spec.ts";
 import { membershipOf, memberStateOf, storedSettings } from "./stored-state.ts";

@@ -1,9 +1,9 @@
 // The data directory of a server or an agent. It uses the folders of `clusterPaths` (pki, config, logs, run, snapshots).
 // Only host.json, the CA and signing keys, pki/host.secret, store/ and kubelet/ are state: leaf certificates, kubeconfigs
-// and the master's configuration are derived from them at every start.
+// and the server's configuration are derived from them at every start.
 import { join } from "node:path";
 import type { HostPlace } from "@triarch/apimachinery";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import {
   hostPort,
   setting,
@@ -12,7 +12,7 @@ import {
   type Incarnation,
   type ServerEndpoint,
   type Settings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
 import { clusterPaths } from "./cluster-spec.ts";

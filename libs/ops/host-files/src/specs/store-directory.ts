@@ -1,8 +1,8 @@
 // Inspects a member's folder and its owner tag, and moves the folder aside. It may be a mount point or a link.
 import { dirname, join } from "node:path";
-import { describeAbandoned, memberDataDir, readAbandonedMark } from "@triarch/etcd-server/internal";
-import { writePrivateFile } from "@triarch/pki/internal";
-import type { ObservedStore, StoreTag } from "@triarch/host-plan";
+import { describeAbandoned, memberDataDir, readAbandonedMark } from "@triarch/etcd-server";
+import { writePrivateFile } from "@triarch/pki";
+import type { ObservedStore, StoreTag } from "@triarch/plans";
 import { isCode, OperationError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 

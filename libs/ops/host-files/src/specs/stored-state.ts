@@ -1,5 +1,5 @@
 // The parts of a `DesiredHost` that host.json and cluster.json store alike. All fields are absent in files of 0.2.0.
-import type { HostSettings, JoiningMembership, Membership, Settings } from "@triarch/host-plan";
+import type { HostSettings, JoiningMembership, Membership, Settings } from "@triarch/plans";
 
 /** Beside the member's ids, which the two files store differently. */
 export interface MemberState {

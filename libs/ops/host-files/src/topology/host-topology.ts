@@ -1,19 +1,20 @@
 import { isIPv6 } from "node:net";
-import { hostPort, setting, typedSettings, virtualIpUrl } from "@triarch/host-plan";
+import { componentPorts } from "@triarch/apimachinery";
+import { hostPort, setting, typedSettings, virtualIpUrl } from "@triarch/plans";
 import type { WithPlatform } from "@triarch/platform";
 import { describeBundle } from "../specs/bundle.ts";
 import { ownEndpoint, type HostPaths, type HostSpec, type StoreIdentity } from "../specs/host-spec.ts";
 import { isFree } from "./ports.ts";
-import type { ComponentPlan, MasterPlan, Topology } from "./topology.ts";
+import type { ComponentPlan, ServerPlan, Topology } from "./topology.ts";
 
 /** The part of a host's description that is known before it joins. */
 export type HostOutline = Pick<HostSpec, "role" | "name" | "address" | "settings">;
 
 export const healthPorts = {
-  scheduler: 10_259,
-  "controller-manager": 10_257,
-  kubelet: 10_248,
-  "kube-proxy": 10_249,
+  scheduler: componentPorts.scheduler,
+  "controller-manager": componentPorts.controllerManager,
+  kubelet: componentPorts.kubeletHealth,
+  "kube-proxy": componentPorts.proxyMetrics,
 } as const;
 
 /** @param busyHealthPorts components whose usual health port is in this list get a random one */
@@ -52,7 +53,7 @@ export function hostTopology(spec: HostSpec, paths: HostPaths, busyHealthPorts: 
     settings,
     bundle: describeBundle(spec, paths.root),
     isLocal: false,
-    masters: spec.role === "server" ? [{ ...masterPlan(spec, paths), ...elected }] : [],
+    servers: spec.role === "server" ? [{ ...serverPlan(spec, paths), ...elected }] : [],
     workers: hasWorker(spec) ? [worker] : [],
     hostProxy: !hasWorker(spec) && managesNetwork(spec) ? { ...component("kube-proxy"), ip } : undefined,
     urls: {
@@ -90,7 +91,7 @@ export function managesNetwork(host: HostOutline): boolean {
   return typedSettings(host.settings).runtime !== "hollow" && (hasWorker(host) || !isLoopback(host.address));
 }
 
-/** The address on which the master and the supervisor listen. */
+/** The address on which the server and the supervisor listen. */
 export function bindAddress({ address, settings }: HostOutline): string {
   return typedSettings(settings).bindAddress ?? (isLoopback(address) ? address : isIPv6(address) ? "::" : "0.0.0.0");
 }
@@ -104,7 +105,7 @@ export function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "::1";
 }
 
-function masterPlan(spec: HostSpec, paths: HostPaths): Omit<MasterPlan, "scheduler" | "controllerManager"> {
+function serverPlan(spec: HostSpec, paths: HostPaths): Omit<ServerPlan, "scheduler" | "controllerManager"> {
   const listen = (port: "port" | "etcd-port" | "peer-port"): string =>
     hostPort(bindAddress(spec), setting(spec.settings, port));
   // The member publishes its client URL at each start. Its first peer URL stays, because its id may derive from it.

@@ -8,12 +8,12 @@ import {
   slotOf,
   type ClusterPaths,
   type ClusterSpec,
-  type MasterSpec,
+  type ServerSpec,
 } from "../specs/cluster-spec.ts";
 import type { StoreIdentity } from "../specs/host-spec.ts";
-import type { MasterPlan, Topology } from "./topology.ts";
+import type { ServerPlan, Topology } from "./topology.ts";
 
-/** The topology of `triarch up`: every master and worker on this machine. */
+/** The topology of `triarch up`: every server and worker on this machine. */
 export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology {
   const hasContainers = spec.runtime !== "hollow";
   const enter = (worker: string): string[] => ["nsenter", `--net=/run/netns/${namespaceName(spec.clusterId, worker)}`];
@@ -28,7 +28,7 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
     },
     bundle: describeBundle(spec, paths.root),
     isLocal: true,
-    masters: spec.masters.map((master) => masterPlan(spec, paths, master)),
+    servers: spec.masters.map((server) => serverPlan(spec, paths, server)),
     workers: spec.workers.map(({ name, ip, kubeletPort, kubeletHealthPort, proxyHealthPort, zone, taints }) => ({
       name,
       ...(taints !== undefined && { registration: { zone, taints } }),
@@ -53,43 +53,43 @@ export function localTopology(spec: ClusterSpec, paths: ClusterPaths): Topology 
       : undefined,
     urls: {
       kubectl: `https://127.0.0.1:${spec.balancedPort}`,
-      api: spec.masters.map((master) => `https://127.0.0.1:${master.apiPort}`),
-      apiFromWorkers: spec.masters.map((master) => `https://${advertised(master) ?? `127.0.0.1:${master.apiPort}`}`),
+      api: spec.masters.map((server) => `https://127.0.0.1:${server.apiPort}`),
+      apiFromWorkers: spec.masters.map((server) => `https://${advertised(server) ?? `127.0.0.1:${server.apiPort}`}`),
       etcd: spec.masters.map(etcdUrlOf),
     },
   };
 }
 
-/** The names of the processes that start and stop with a master. */
-function processNamesOf(spec: ClusterSpec, master: MasterSpec): readonly [string, string, string] {
-  const number = slotOf(spec, master) + 1;
-  return [master.name, `scheduler-${number}`, `controller-manager-${number}`];
+/** The names of the processes that start and stop with a server. */
+function processNamesOf(spec: ClusterSpec, server: ServerSpec): readonly [string, string, string] {
+  const number = slotOf(spec, server) + 1;
+  return [server.name, `scheduler-${number}`, `controller-manager-${number}`];
 }
 
-function advertised({ advertiseIp }: MasterSpec): string | undefined {
+function advertised({ advertiseIp }: ServerSpec): string | undefined {
   return advertiseIp === undefined ? undefined : `${advertiseIp}:${advertisedApiPort}`;
 }
 
-function masterPlan(spec: ClusterSpec, paths: ClusterPaths, master: MasterSpec): MasterPlan {
-  const [name, scheduler, controllerManager] = processNamesOf(spec, master);
-  const advertise = advertised(master);
+function serverPlan(spec: ClusterSpec, paths: ClusterPaths, server: ServerSpec): ServerPlan {
+  const [name, scheduler, controllerManager] = processNamesOf(spec, server);
+  const advertise = advertised(server);
   return {
     name,
     process: name,
     dataDir: paths.member(name),
-    addresses: ["127.0.0.1", master.advertiseIp ?? []].flat(),
+    addresses: ["127.0.0.1", server.advertiseIp ?? []].flat(),
     listen: {
-      api: [`127.0.0.1:${master.apiPort}`, advertise ?? []].flat(),
-      etcd: `127.0.0.1:${master.etcdPort}`,
-      peer: `127.0.0.1:${master.peerPort}`,
+      api: [`127.0.0.1:${server.apiPort}`, advertise ?? []].flat(),
+      etcd: `127.0.0.1:${server.etcdPort}`,
+      peer: `127.0.0.1:${server.peerPort}`,
     },
     advertise,
-    store: storeIdentityOf(spec, master),
-    scheduler: { process: scheduler, identity: scheduler, healthPort: master.schedulerHealthPort },
+    store: storeIdentityOf(spec, server),
+    scheduler: { process: scheduler, identity: scheduler, healthPort: server.schedulerHealthPort },
     controllerManager: {
       process: controllerManager,
       identity: controllerManager,
-      healthPort: master.controllerManagerHealthPort,
+      healthPort: server.controllerManagerHealthPort,
     },
   };
 }
@@ -98,9 +98,9 @@ export function namespaceName(clusterId: string, worker: string): string {
   return `tri${clusterId}-${worker}`;
 }
 
-function storeIdentityOf(spec: ClusterSpec, master: MasterSpec): StoreIdentity | undefined {
+function storeIdentityOf(spec: ClusterSpec, server: ServerSpec): StoreIdentity | undefined {
   const members = spec.masters.filter(({ memberId }) => spec.storeId === undefined || memberId !== undefined);
-  if (!members.includes(master)) return undefined;
+  if (!members.includes(server)) return undefined;
   return {
     clusterToken: spec.clusterId,
     members: members.map((member) => ({
@@ -110,6 +110,6 @@ function storeIdentityOf(spec: ClusterSpec, master: MasterSpec): StoreIdentity |
       ...(member.memberId === undefined ? {} : { id: member.memberId }),
     })),
     ...(spec.storeId === undefined ? {} : { clusterId: spec.storeId }),
-    ...(master.joined === true ? { joined: true } : {}),
+    ...(server.joined === true ? { joined: true } : {}),
   };
 }

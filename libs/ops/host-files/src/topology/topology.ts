@@ -2,9 +2,9 @@
 // configuration and processes are derived from the description alone.
 import { join } from "node:path";
 import { formatIp, parseIpRange } from "@triarch/apimachinery";
-import type { BundleDescription } from "@triarch/backup-io";
+import type { BundleDescription } from "@triarch/backups";
 import { assertDefined } from "@triarch/base";
-import { typedSettings, type Settings } from "@triarch/host-plan";
+import { typedSettings, type Settings } from "@triarch/plans";
 import type { ClusterPaths, Runtime } from "../specs/cluster-spec.ts";
 import type { StoreIdentity } from "../specs/host-spec.ts";
 
@@ -16,7 +16,7 @@ export interface ComponentPlan {
   readonly thread?: boolean;
 }
 
-export interface MasterPlan {
+export interface ServerPlan {
   readonly name: string;
   readonly process: string;
   readonly dataDir: string;
@@ -26,9 +26,9 @@ export interface MasterPlan {
   readonly advertise: string | undefined;
   /** Undefined until a joining server has been added. */
   readonly store: StoreIdentity | undefined;
-  /** Overrides the setting for this master. */
+  /** Overrides the setting for this server. */
   readonly logLevel?: string | undefined;
-  /** Gives the master the URLs of peers that have moved. */
+  /** Gives the server the URLs of peers that have moved. */
   readonly peerUrlsFile?: string;
   readonly scheduler: ComponentPlan & { readonly identity: string };
   readonly controllerManager: ComponentPlan & { readonly identity: string };
@@ -66,11 +66,9 @@ export interface Topology {
   /** What an encrypted backup carries beside the snapshot. */
   readonly bundle: BundleDescription;
   readonly isLocal: boolean;
-  /** @deprecated Only `callApi` reads it, as the user to impersonate. */
-  readonly apiUser?: string;
-  readonly masters: readonly MasterPlan[];
+  readonly servers: readonly ServerPlan[];
   readonly workers: readonly WorkerPlan[];
-  /** Gives masters a route to pods and Services where no worker shares their network namespace. */
+  /** Gives servers a route to pods and Services where no worker shares their network namespace. */
   readonly hostProxy: (ComponentPlan & { readonly ip: string }) | undefined;
   readonly urls: {
     readonly kubectl: string;

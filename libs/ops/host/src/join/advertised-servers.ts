@@ -1,6 +1,6 @@
 // A host joins at any address of a server, and afterwards uses only those that the servers advertise.
-import { isListening } from "@triarch/host-files/internal";
-import { addressOf, type ServerEndpoint } from "@triarch/host-plan";
+import { isListening } from "@triarch/host-files";
+import { addressOf, type ServerEndpoint } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 

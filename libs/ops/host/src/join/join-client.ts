@@ -1,12 +1,12 @@
 // Requests from a host to the servers' supervisors.
 import type { PeerCertificate } from "node:tls";
-import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/enrollment";
-import { serverCommonName } from "@triarch/host-files/internal";
+import { protocolVersion, supervisorUrl, type ClusterInfo } from "@triarch/cluster-api";
+import { serverCommonName } from "@triarch/host-files";
 import { durationText, hasFailed, messageOf, OperationError } from "@triarch/reporting";
-import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki/internal";
+import { publicKeyPin, splitCertificates, successorOf } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { HttpFailure, requestJson, type JsonRequest } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 
 /** Certificates tolerate five minutes; tokens and Leases need clocks that agree better. */
 const clockSkewMaxMs = 60_000;
@@ -24,6 +24,12 @@ export class Unavailable extends OperationError {
   }
 }
 
+interface DiscoveryOptions extends WithPlatform {
+  /** Rejects a server that is too old to check the versions itself. A renewal of certificates does not. */
+  readonly isJoin?: boolean;
+  readonly now?: (() => number) | undefined;
+}
+
 /**
  * Fetches the CA without trusting the connection, and checks it against the pin. No secret is sent.
  * @returns the pinned certificate or its successor alone, so that another one appended to it is never trusted
@@ -31,7 +37,7 @@ export class Unavailable extends OperationError {
 export async function discoverCa(
   apiUrl: string,
   caPin: string,
-  { platform, now = () => platform.clock.nowMs() }: WithPlatform & { readonly now?: (() => number) | undefined },
+  { platform, isJoin = false, now = () => platform.clock.nowMs() }: DiscoveryOptions,
 ): Promise<string> {
   const info = await send<Partial<ClusterInfo>>(platform, apiUrl, "info", {
     rejectUnauthorized: false,
@@ -52,6 +58,11 @@ export async function discoverCa(
       throw new Unavailable(`${apiUrl} does not use the token's CA yet, because a rotation is in progress`);
     throw new OperationError("wrongCluster", `the CA of ${apiUrl} does not match the one that the token pins`, {
       remedy: "check that the address and the token belong to the same cluster",
+    });
+  }
+  if (isJoin && info.clientAddress === undefined) {
+    throw new OperationError("unsupported", `${apiUrl} is more than one minor version behind ${platform.version}`, {
+      remedy: "install the cluster's version on this host, or upgrade the cluster first",
     });
   }
   const skewMs = now() - (info.nowMs ?? 0);

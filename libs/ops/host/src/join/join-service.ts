@@ -2,7 +2,7 @@
 // the CA keys and then adds itself to the store. An agent gets only certificates for its own name and address,
 // and the file of private-registry.
 import { join } from "node:path";
-import { canonicalAddress } from "@triarch/apimachinery";
+import { canonicalAddress, isBehindRouter } from "@triarch/apimachinery";
 import {
   bootstrapSecretName,
   checkBootstrapToken,
@@ -10,7 +10,7 @@ import {
   isHostRemoved,
   parseBootstrapToken,
   type HostRecord,
-} from "@triarch/auth/internal";
+} from "@triarch/auth";
 import {
   requireFreeIdentity,
   hashSecret,
@@ -22,7 +22,7 @@ import {
   type JoinRequest,
   type JoinResponse,
   type SignResponse,
-} from "@triarch/enrollment";
+} from "@triarch/cluster-api";
 import {
   caNames,
   certificateLifetimeMs,
@@ -32,7 +32,7 @@ import {
   requireKeyPair,
   workerIdentities,
   type Topology,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import {
   appliesTo,
   closedRecipients,
@@ -43,11 +43,12 @@ import {
   type HostRole,
   type ServerEndpoint,
   type SettingName,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
-import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki/internal";
+import { dayMs, parseCsr, signCsr, withChain } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
+import { HttpFailure } from "@triarch/supervisor";
+import { requireJoinableVersion } from "./version-skew.ts";
 import { parseAddress, parseCredentials, parseCsrs, parseJoinRequest } from "./requests.ts";
 
 export interface JoinServiceOptions {
@@ -74,22 +75,15 @@ export class JoinService {
     this.#reservations = new Reservations(this.#registry, () => platform.clock.nowMs());
   }
 
-  async join(body: unknown): Promise<JoinResponse> {
+  async join(body: unknown): Promise<Omit<JoinResponse, "incarnation">> {
     const request = parseJoinRequest(body);
     const { name, role, address, apiNames, secret } = request;
     const tokenId = await this.#checkToken(request);
+    const { version, keyringVersion } = request;
+    // Only 0.2.0 and earlier send neither. Such a server would add itself to the store without a call to its peers.
+    const known = version ?? (role === "server" && keyringVersion === undefined ? "0.2.0" : undefined);
+    requireJoinableVersion({ name, version: known }, { name: "the server", version: this.#platform.version });
     const servers = await this.#options.currentServers();
-    const { keyringVersion } = Object(body) as Pick<JoinRequest, "keyringVersion">;
-    if (
-      role === "server" &&
-      keyringVersion === undefined &&
-      !isEmptyKeyring(await readKeyring(this.#topology.paths.pki, { platform: this.#platform }))
-    )
-      throw new HttpFailure(
-        409,
-        "this server's version cannot use the cluster's keys",
-        "install the same version of triarch on both",
-      );
     const shared = await this.#sharedWith(role);
     const claim = { name, role, address, apiNames, tokenId, secretHash: hashSecret(secret) };
     await this.#options.inTurn(() => this.#reservations.reserve(claim, { settings: this.#topology.settings, servers }));
@@ -129,7 +123,7 @@ export class JoinService {
     const record = await this.#record(body);
     if (record.joiningSinceMs === undefined) return;
     const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid ?? "";
-    await this.#registry.put({ ...record, joiningSinceMs: undefined, nodeUid });
+    await this.#registry.put({ ...record, joiningSinceMs: undefined, adoptsNode: undefined, nodeUid });
   }
 
   async abort(body: unknown): Promise<void> {
@@ -164,7 +158,9 @@ export class JoinService {
   ): Promise<Versioned<HostRecord>> {
     // One that returns to an address which it had given up must claim it again.
     if (address === undefined || (address === record.address && record.leftAddressAtMs === undefined)) return record;
-    if (address !== record.address && canonicalAddress(sourceAddress) !== address) {
+    // No request can come from the address of an agent behind a router, which is nobody else's.
+    const goesBehindRouter = isBehindRouter({ address }) && !isBehindRouter(record);
+    if (address !== record.address && canonicalAddress(sourceAddress) !== address && !goesBehindRouter) {
       const remedy = `behind NAT, delete the Node and start the host with --join and a new --token`;
       throw new HttpFailure(
         403,
@@ -182,7 +178,7 @@ export class JoinService {
     // A server signs its own certificates, so its secret obtains none: not before its removal, and not after it.
     if (record.role === "server") throw notRegistered();
     if (this.#reservations.isJoining(record)) return record;
-    const nodeUid = (await this.#registry.node(record.name))?.metadata?.uid;
+    const nodeUid = (await this.#reservations.ownNode(record))?.metadata?.uid;
     if (nodeUid === undefined && record.joiningSinceMs !== undefined) return this.#resume(record);
     if (nodeUid === undefined || isHostRemoved(record, nodeUid)) throw notRegistered();
     return record;

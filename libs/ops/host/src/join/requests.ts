@@ -1,9 +1,10 @@
 // Validates the bodies of the join protocol's requests. They come from anonymous clients.
 import * as z from "zod/mini";
 import { isIpv4, isIpv6 } from "@triarch/apimachinery";
-import type { HostCredentials, JoinRequest } from "@triarch/enrollment";
-import { isCertificateName, isDnsName } from "@triarch/host-files/internal";
-import { HttpFailure } from "@triarch/supervisor/internal";
+import type { HostCredentials, JoinRequest } from "@triarch/cluster-api";
+import { isCertificateName, isDnsName } from "@triarch/host-files";
+import { isVersion } from "@triarch/plans";
+import { HttpFailure } from "@triarch/supervisor";
 
 const apiNamesMax = 100;
 const csrLengthMax = 8_192;
@@ -19,6 +20,8 @@ const joinRequest = z.object({
   role: z.enum(["server", "agent"]),
   address,
   apiNames: z._default(z.array(stringWhere(isCertificateName)).check(z.maxLength(apiNamesMax)), []),
+  version: z.optional(stringWhere(isVersion)),
+  keyringVersion: z.optional(z.number()),
 });
 const credentials = z.object({ name, secret: z.string() });
 const signingRequests = z.object({ csrs: z.array(z.string().check(z.maxLength(csrLengthMax))) });
@@ -52,7 +55,7 @@ export function parseCsrs(body: unknown, count: number): readonly string[] {
   return csrs;
 }
 
-/** The address that a host has now. 0.2.0 does not send it. @throws HttpFailure 400 */
+/** The address that a host has now. @throws HttpFailure 400 */
 export function parseAddress(body: unknown): string | undefined {
   return parse(currentAddress, body).address || undefined;
 }

@@ -1,7 +1,7 @@
 // An agent has no keyring. A server tells it which CAs to trust, and it requests new certificates when they differ.
-import { readTls, trustDigest } from "@triarch/host-files/internal";
-import type { DesiredHost, HostReport } from "@triarch/host-plan";
-import { isIssuedBy } from "@triarch/pki/internal";
+import { readTls, trustDigest } from "@triarch/host-files";
+import type { DesiredHost, HostReport } from "@triarch/plans";
+import { isIssuedBy } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { Machine, PeerNews } from "../machine/machine.ts";
 import { receiptsPerAgentMax } from "../peers/agent-receipts.ts";

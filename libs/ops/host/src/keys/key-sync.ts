@@ -1,7 +1,7 @@
 // Keeps a machine's keyring and ledger equal to those of the other servers, and installs them. It needs no quorum, and
-// runs before each plan, so that a master never starts with keys that its peers have left behind.
+// runs before each plan, so that a server never starts with keys that its peers have left behind.
 import { hash } from "node:crypto";
-import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "@triarch/enrollment";
+import { newEnrolledKeys, readEnrolledKeys, writeEnrolledKeys } from "@triarch/cluster-api";
 import {
   identitiesOf,
   keyringDigest,
@@ -10,7 +10,7 @@ import {
   readTrust,
   writeKeyring,
   type ClientTls,
-} from "@triarch/host-files/internal";
+} from "@triarch/host-files";
 import {
   closedRecipients,
   expectedStoreId,
@@ -19,7 +19,7 @@ import {
   type HostReport,
   type Keyring,
   type Quorum,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import {
   encodeLedger,
   foldLedger,
@@ -29,10 +29,10 @@ import {
   readPolledFile,
   revokedSerials,
   type LedgerEntry,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { HttpFailure } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { Machine } from "../machine/machine.ts";
 import { callPeer } from "../peers/peer-client.ts";
 import { pollPeer } from "../peers/peer-connections.ts";

@@ -1,11 +1,11 @@
 // POST /v1/keys, from both ends: a server sends its keyring to another member, and receives that member's.
-import type { EnrolledKeys } from "@triarch/enrollment";
-import { keyringDigest, parseKeyring } from "@triarch/host-files/internal";
-import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring } from "@triarch/host-plan";
+import type { EnrolledKeys } from "@triarch/cluster-api";
+import { keyringDigest } from "@triarch/host-files";
+import { addressOf, closedRecipients, storeOwner, type HostReport, type Keyring } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { HttpFailure } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { PeersResponse } from "../peers/peer-client.ts";
 import { openKeyring, sealKeyring } from "./sealed-keyring.ts";
 
@@ -83,7 +83,7 @@ export class KeyringExchange {
     const { id = "", apiUrl } = server.endpoint;
     if (!this.#mayReceive(id, keyring)) return undefined;
     const key = this.#keys.members[this.#ownerOf(id)];
-    if (key === undefined) return this.#sendToRelease(server, keyring);
+    if (key === undefined) return undefined;
     const request = { member: this.#store.ownId, sealed: sealKeyring(this.#platform, keyring, this.#keys, key) };
     this.#log(id, keyring, apiUrl);
     const { sealed } = await this.#effects.call<{ readonly sealed?: unknown }>(apiUrl, "keys", request);
@@ -100,16 +100,6 @@ export class KeyringExchange {
       throw new HttpFailure(403, "only a member of the store that proves its enrolled key receives the keys");
     this.#log(id, keyring, source);
     return { offered, sealed: sealKeyring(this.#platform, keyring, this.#keys, key) };
-  }
-
-  /** A server of 0.3.0 has no key. Its own requests are rejected, and it is called at its member's address instead. */
-  async #sendToRelease(server: Server, keyring: Keyring): Promise<Keyring | undefined> {
-    if (server.installed?.serverKey !== undefined || !this.#isAtMemberAddress(server)) return undefined;
-    const { id = "", apiUrl } = server.endpoint;
-    this.#log(id, keyring, `${apiUrl}, which runs a release without an enrolled key`);
-    const request = { member: this.#store.ownId, keyring, ledger: [] };
-    const response = await this.#effects.call<{ readonly keyring?: unknown }>(apiUrl, "keys", request);
-    return parseKeyring(JSON.stringify(response.keyring ?? {}), "the keyring");
   }
 
   #mayReceive(id: string, keyring: Keyring): boolean {

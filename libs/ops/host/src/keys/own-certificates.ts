@@ -1,7 +1,7 @@
 // Which of a machine's certificates the ledger records, for whom, and when they are replaced. Pure.
-import type { Topology } from "@triarch/host-files/internal";
-import { storeOwner, type DesiredHost, type Membership } from "@triarch/host-plan";
-import { revokedSerials, type LedgerEntry } from "@triarch/pki/internal";
+import type { Topology } from "@triarch/host-files";
+import { storeOwner, type DesiredHost, type Membership } from "@triarch/plans";
+import { revokedSerials, type LedgerEntry } from "@triarch/pki";
 
 export interface Ownership {
   readonly isRecorded: (identity: { readonly name: string; readonly usages: readonly string[] }) => boolean;
@@ -13,7 +13,7 @@ export interface Ownership {
   readonly endsWithMember: boolean;
 }
 
-/** The masters of a local cluster share their certificates, so only the administrator's counts. */
+/** The servers of a local cluster share their certificates, so only the administrator's counts. */
 const ofMachine: Ownership = {
   isRecorded: ({ name }) => name === "admin",
   ownerOf: () => ({ name: "local", member: "" }),

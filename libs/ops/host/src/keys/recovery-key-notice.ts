@@ -1,5 +1,5 @@
 // What a server says when it is ready, until the recovery key has been exported.
-import { readKeyring, type ClusterPaths } from "@triarch/host-files/internal";
+import { readKeyring, type ClusterPaths } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 
 export async function recoveryKeyNotice(

@@ -1,8 +1,8 @@
 // The file of revoked serial numbers, which every port of this machine follows.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { writeIfChanged } from "@triarch/host-files/internal";
-import { readOptionalFile, revokedFileBeside } from "@triarch/pki/internal";
+import { writeIfChanged } from "@triarch/host-files";
+import { readOptionalFile, revokedFileBeside } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 
 const fileIn = (pki: string): string => revokedFileBeside(join(pki, "ca.crt"));

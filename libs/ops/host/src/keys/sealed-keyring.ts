@@ -8,9 +8,9 @@ import {
   diffieHellman,
   hkdfSync,
 } from "node:crypto";
-import type { EnrolledKeys } from "@triarch/enrollment";
-import { parseKeyring } from "@triarch/host-files/internal";
-import type { Keyring } from "@triarch/host-plan";
+import type { EnrolledKeys } from "@triarch/cluster-api";
+import { parseKeyring } from "@triarch/host-files";
+import type { Keyring } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
 const nonceBytes = 12;

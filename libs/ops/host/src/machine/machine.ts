@@ -1,6 +1,5 @@
 // What differs between the machine of `triarch up`, with many hosts, and that of a server or an agent, with one.
-import type { WorkerProvider } from "@triarch/cluster-controllers";
-import type { Topology } from "@triarch/host-files/internal";
+import type { Topology } from "@triarch/host-files";
 import type {
   DesiredHost,
   GroupState,
@@ -14,11 +13,12 @@ import type {
   Quorum,
   Settings,
   SettingsTarget,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
+import type { AgentProvider } from "../controllers/pools/agent-provider.ts";
 
 export interface Machine {
   readonly topology: Topology;
-  /** Masters first. */
+  /** Servers first. */
   readonly hosts: readonly DesiredHost[];
   /** Follows the name of a store's folder when it is set aside. */
   readonly keptStoreSuffix: string;
@@ -29,7 +29,7 @@ export interface Machine {
   /** Writes kubeconfigs and the other files that follow from certificates and servers. */
   writeFiles(): Promise<void>;
   /** The provider of a NodePool's workers on this machine. Only a local cluster has one. */
-  readonly localWorkers?: ((pool: string) => WorkerProvider) | undefined;
+  readonly localAgents?: ((pool: string) => AgentProvider) | undefined;
   /** Absent if all hosts are on this machine. */
   readonly network?: HostNetwork;
   /** Absent if the supervisor cannot restart itself. */

@@ -1,5 +1,5 @@
 // A store that was restarted or restored holds the statuses of an earlier run. Readiness checks must not trust them.
-import type { Node, Pod } from "@triarch/apimachinery";
+import { isReady, type Node, type Pod } from "@triarch/apimachinery";
 
 /** From the start of this run's processes until now, in wall-clock time. */
 export interface RunPeriod {
@@ -21,8 +21,9 @@ export function currentReadyCondition({ status }: Node, run: RunPeriod) {
 }
 
 /** Whether the pod is ready with containers that were started in this run. */
-export function isPodReadyInRun({ status }: Pod, run: RunPeriod): boolean {
-  const containers = status?.containerStatuses ?? [];
-  const isReady = status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
-  return isReady && containers.length > 0 && containers.every(({ state }) => isInRun(state?.running?.startedAt, run));
+export function isPodReadyInRun(pod: Pod, run: RunPeriod): boolean {
+  const containers = pod.status?.containerStatuses ?? [];
+  return (
+    isReady(pod) && containers.length > 0 && containers.every(({ state }) => isInRun(state?.running?.startedAt, run))
+  );
 }

@@ -1,4 +1,5 @@
 // Which lists of revocations each agent says that it has installed, so that a command can name those that lack one.
+import { BoundedMap } from "@triarch/base";
 
 export interface AgentReceipt {
   readonly name: string;
@@ -11,16 +12,14 @@ const agentsMax = 10_000;
 export const receiptsPerAgentMax = 16;
 
 export class AgentReceipts {
-  readonly #digests = new Map<string, readonly unknown[]>();
+  readonly #digests = new BoundedMap<string, readonly unknown[]>(agentsMax);
 
   record(agent: string, digests: unknown): void {
     const given: readonly unknown[] = Array.isArray(digests) ? digests.slice(0, receiptsPerAgentMax) : [];
-    this.drop(agent);
-    this.#digests.set(
+    this.#digests.setNewest(
       agent,
       given.filter((digest) => typeof digest === "string" && digest.length === 64),
     );
-    if (this.#digests.size > agentsMax) this.drop(this.#digests.keys().next().value ?? "");
   }
 
   drop(agent: string): void {

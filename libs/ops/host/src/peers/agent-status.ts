@@ -1,6 +1,6 @@
 // An agent is not trusted, so the status that it reports is rebuilt field by field, within bounds.
-import { isVersion } from "@triarch/host-plan";
-import type { HostStatus } from "@triarch/objects";
+import { isVersion } from "@triarch/plans";
+import type { HostStatus } from "@triarch/cluster-api";
 
 const textLengthMax = 500;
 const listLengthMax = 10;

@@ -1,6 +1,6 @@
 // An incarnation stops the servers that it supersedes, so it must be signed with the CA key. Any host may pass it on.
 import { sign, verify, X509Certificate } from "node:crypto";
-import type { Incarnation, ServerEndpoint } from "@triarch/host-plan";
+import type { Incarnation, ServerEndpoint } from "@triarch/plans";
 
 function signedContent({ clusterId, number, storeId, origin, admitted }: Incarnation): Buffer {
   const where = [origin?.name, origin?.apiUrl, origin?.etcdUrl, origin?.peerUrl, origin?.id];

@@ -1,7 +1,7 @@
 // Explains why a server and the cluster do not accept each other. The response is not authenticated, so it only selects a
 // message, and nothing in it is trusted or stored.
-import type { ClusterInfo } from "@triarch/enrollment";
-import { publicKeyPin, splitCertificates } from "@triarch/pki/internal";
+import type { ClusterInfo } from "@triarch/cluster-api";
+import { publicKeyPin, splitCertificates } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 

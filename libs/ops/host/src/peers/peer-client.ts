@@ -1,7 +1,7 @@
 // Requests to a server's supervisor port with a client certificate: that of an administrator, a server or a kubelet.
-import type { ClientTls } from "@triarch/host-files/internal";
-import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/host-plan";
-import type { HostStatus } from "@triarch/objects";
+import type { ClientTls } from "@triarch/host-files";
+import type { HostOrders, HostReport, Incarnation, Peer, SettingsTarget } from "@triarch/plans";
+import type { HostStatus } from "@triarch/cluster-api";
 import type { WithPlatform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
@@ -11,7 +11,7 @@ export const peerTimeoutMs = 2_000;
 /** POST /v1/peers. An administrator who only reads sends neither field. */
 export interface PeersRequest {
   /** A server describes itself. */
-  readonly peer?: Peer;
+  readonly peer?: Peer & Pick<HostReport, "version">;
   /** That server has learned that a restore has not admitted it. */
   readonly isSuperseded?: boolean;
   /** An agent passes on the incarnation that it knows, and its status. */
@@ -32,7 +32,7 @@ export interface PeersResponse {
   readonly orders?: HostOrders | undefined;
   readonly trust?: PeerNews["trust"];
   readonly historyMark?: string | undefined;
-  /** Also without a quorum. 0.3.0 knows only the list in `trust`. */
+  /** Also without a quorum. */
   readonly revoked?: readonly string[] | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface FilesMessage {
   readonly content?: string;
 }
 
-/** @throws HttpFailure 404 from a server of 0.2.0; OperationError "unavailable" */
+/** @throws OperationError "unavailable" */
 export function callPeer<T>(
   apiUrl: string,
   tls: ClientTls,

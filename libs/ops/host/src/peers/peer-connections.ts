@@ -2,7 +2,7 @@
 // far more than the request that follows it.
 import type { Agent } from "node:https";
 import { isDeepStrictEqual } from "node:util";
-import type { ClientTls } from "@triarch/host-files/internal";
+import type { ClientTls } from "@triarch/host-files";
 import { isCode } from "@triarch/reporting";
 import { perPlatform, type Platform } from "@triarch/platform";
 import { callServer, checkIsServer, Unavailable } from "../join/join-client.ts";

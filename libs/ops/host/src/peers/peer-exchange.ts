@@ -1,10 +1,9 @@
 // Hosts exchange their identities and addresses without a quorum. A server calls all others; an agent calls one in
 // turn.
-import type { ClusterInfo } from "@triarch/enrollment";
-import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/host-files/internal";
+import { hostStatusOf } from "@triarch/cluster-api";
+import { readTls, requireKeyPair, type ClientTls, type ClusterPaths } from "@triarch/host-files";
 import {
   compareIncarnations,
-  firstIncarnation,
   type DesiredHost,
   type HostOrders,
   type HostReport,
@@ -13,12 +12,11 @@ import {
   type Quorum,
   type ServerEndpoint,
   type SettingsTarget,
-} from "@triarch/host-plan";
-import { hostStatusOf } from "@triarch/objects";
+} from "@triarch/plans";
 import { hasFailed } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
-import { callServer, isCertificateFailure } from "../join/join-client.ts";
+import { HttpFailure } from "@triarch/supervisor";
+import { isCertificateFailure } from "../join/join-client.ts";
 import type { PeerNews } from "../machine/machine.ts";
 import { signIncarnation } from "./incarnation-signature.ts";
 import { serverWithOtherCas } from "./other-cas.ts";
@@ -41,7 +39,7 @@ export interface PeerExchangeOptions {
 
 interface Contact {
   readonly peer: Peer;
-  readonly report?: HostReport;
+  readonly report: HostReport;
   readonly target?: SettingsTarget | undefined;
   readonly orders?: HostOrders | undefined;
   readonly trust?: PeersResponse["trust"];
@@ -70,7 +68,7 @@ export class PeerExchange {
 
   /** Of the servers that responded last. */
   get reports(): readonly HostReport[] {
-    return (this.#last?.contacts ?? []).flatMap(({ report }) => report ?? []);
+    return (this.#last?.contacts ?? []).map(({ report }) => report);
   }
 
   async exchange(own: HostReport | undefined): Promise<PeerNews> {
@@ -96,7 +94,7 @@ export class PeerExchange {
     const current = contacts.filter(({ peer }) => compareIncarnations(peer.incarnation, desired.incarnation) === 0);
     return {
       peers: [...contacts.map(({ peer }) => peer), ...callers],
-      reports: current.flatMap(({ report }) => report ?? []),
+      reports: current.map(({ report }) => report),
       notices: this.#notice === undefined ? [] : [this.#notice],
       target: current.find(({ target }) => target !== undefined)?.target,
       orders: current.find(({ orders }) => orders !== undefined)?.orders,
@@ -204,18 +202,9 @@ export class PeerExchange {
       desired.role === "server"
         ? pollPeer<PeersResponse>(this.#platform, { apiUrl, tls }, "peers", request)
         : callPeer<PeersResponse>(apiUrl, tls, "peers", request, { platform: this.#platform });
-    try {
-      const { report, orders, target, trust, historyMark, revoked = trust?.revoked } = await response;
-      this.#historyMark = historyMark ?? this.#historyMark;
-      return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
-    } catch (error) {
-      if (!(error instanceof HttpFailure) || error.statusCode !== 404) throw error;
-      return releasedPeer(
-        desired,
-        apiUrl,
-        await callServer<ClusterInfo>({ apiUrl, caPem: tls.caPem }, "info", { platform: this.#platform }),
-      );
-    }
+    const { report, orders, target, trust, historyMark, revoked } = await response;
+    this.#historyMark = historyMark ?? this.#historyMark;
+    return report && { peer: { ...report, isNamed }, report, orders, target, trust, revoked };
   }
 }
 
@@ -228,26 +217,7 @@ function withOtherStoreCa({ membership }: DesiredHost, own: HostReport | undefin
   const fingerprint = own?.keyFingerprints["etcd-ca"];
   if (membership.kind !== "joining" || fingerprint === undefined) return undefined;
   const differing = contacts.find(
-    ({ report }) => report?.hasQuorum && report.keyFingerprints["etcd-ca"] !== fingerprint,
+    ({ report }) => report.hasQuorum && report.keyFingerprints["etcd-ca"] !== fingerprint,
   );
   return differing?.peer.endpoint.apiUrl;
-}
-
-/** What can be known of a server of 0.2.0, which has only /v1/info. It lists the servers only while it has a quorum. */
-function releasedPeer(desired: DesiredHost, apiUrl: string, { servers }: ClusterInfo): Contact | undefined {
-  const endpoint = [...servers, ...desired.servers].find((server) => server.apiUrl === apiUrl) ?? servers[0];
-  if (endpoint === undefined) return undefined;
-  const id = desired.servers.find(({ name }) => name === endpoint.name)?.id;
-  const hasQuorum = servers.length > 0;
-  const identity = { name: endpoint.name, runId: apiUrl, incarnation: firstIncarnation(desired.incarnation.clusterId) };
-  return {
-    peer: {
-      ...identity,
-      endpoint: { ...endpoint, ...(id && { id }) },
-      servers,
-      hasQuorum,
-      isServing: true,
-      isApiReady: hasQuorum,
-    },
-  };
 }

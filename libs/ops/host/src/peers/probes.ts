@@ -1,11 +1,9 @@
 // Connection tests that a server runs for `triarch doctor --cluster`. Only their success is reported.
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
-import { isIP } from "node:net";
-import { isListening } from "@triarch/host-files/internal";
-import { hostPort } from "@triarch/host-plan";
+import { isListening } from "@triarch/host-files";
+import { hostPort } from "@triarch/plans";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
 
 export interface Probe {
   /** `download` fetches `downloadPath`, whose packets are as large as the path's MTU claims to allow. */
@@ -21,25 +19,9 @@ export interface ProbesResponse {
   readonly nowMs: number;
 }
 
-const probesMax = 256;
 export const downloadPath = "/triarch-doctor";
 export const downloadBytes = 64 * 1024;
 const downloadTimeoutMs = 5_000;
-
-/** @throws HttpFailure 400 */
-export function parseProbes(body: unknown): readonly Probe[] {
-  const { probes } = Object(body) as { readonly probes?: unknown };
-  if (!Array.isArray(probes) || probes.length > probesMax || !probes.every(isProbe))
-    throw new HttpFailure(400, `probes must be a list of at most ${probesMax} kinds, IP addresses and ports`);
-  return probes;
-}
-
-function isProbe(value: unknown): value is Probe {
-  const { kind, host, port } = Object(value) as Record<string, unknown>;
-  const isAddress = typeof host === "string" && isIP(host) !== 0 && !host.includes("%");
-  const isPort = typeof port === "number" && Number.isInteger(port) && port >= 1 && port <= 65_535;
-  return (kind === "connect" || kind === "download") && isAddress && isPort;
-}
 
 export async function runProbes(probes: readonly Probe[], { platform }: WithPlatform): Promise<ProbesResponse> {
   const results = probes.map(({ kind, host, port }) =>

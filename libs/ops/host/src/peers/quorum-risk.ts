@@ -1,9 +1,9 @@
 // Whether the other servers keep their quorum if this one is erased. It needs no credentials, which may be revoked.
 import { join } from "node:path";
-import type { ClusterInfo } from "@triarch/enrollment";
-import type { DirectoryOf } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
-import { readOptionalFile } from "@triarch/pki/internal";
+import type { ClusterInfo } from "@triarch/cluster-api";
+import type { DirectoryOf } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
+import { readOptionalFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { callServer } from "../join/join-client.ts";
 

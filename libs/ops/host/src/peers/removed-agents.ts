@@ -1,8 +1,9 @@
 // Whether the agent that calls a server's port has been removed. Agents call every few seconds, so verdicts are cached.
-import { isCertificateRevoked, type CertificateHost } from "@triarch/auth/internal";
-import { HostRegistry } from "@triarch/enrollment";
-import type { Topology } from "@triarch/host-files/internal";
-import type { UnregisteredHost } from "@triarch/host-plan";
+import { isCertificateRevoked, type CertificateHost } from "@triarch/auth";
+import { BoundedMap } from "@triarch/base";
+import { HostRegistry } from "@triarch/cluster-api";
+import type { Topology } from "@triarch/host-files";
+import type { UnregisteredHost } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
 /** An agent that is told of its removal stops its pods, so that verdict must not outlast a new join. */
@@ -22,7 +23,7 @@ interface Verdict {
 
 export class RemovedAgents {
   readonly #platform: Platform;
-  readonly #verdicts = new Map<string, Verdict & { readonly atMs: number }>();
+  readonly #verdicts = new BoundedMap<string, Verdict & { readonly atMs: number }>(verdictsMax);
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -39,15 +40,14 @@ export class RemovedAgents {
     const verdict = await Promise.all([registry.get(name), registry.node(name)]).then(
       ([record, node]): Verdict => ({
         name,
-        isRemoved: isCertificateRevoked(host, record, node?.metadata?.uid),
+        // A missing record ends the agent's access, but its pods may run for as long as their Node exists.
+        isRemoved: isCertificateRevoked(host, record, node?.metadata?.uid) && (record !== undefined || !node),
         // Only an agent calls, so it has joined, even if its certificate is from 0.2.0 and does not say so.
         isUnregistered: record === undefined,
       }),
       () => known ?? { name, isRemoved: false, isUnregistered: false },
     );
-    this.#verdicts.delete(key);
-    this.#verdicts.set(key, { ...verdict, atMs: this.#platform.clock.monotonicMs() });
-    if (this.#verdicts.size > verdictsMax) this.#verdicts.delete(this.#verdicts.keys().next().value ?? "");
+    this.#verdicts.setNewest(key, { ...verdict, atMs: this.#platform.clock.monotonicMs() });
     return verdict.isRemoved;
   }
 

@@ -1,15 +1,15 @@
 // A host that has stopped its pods says so, which releases its holder record (ADR 23). It may have been removed
 // and have no valid certificate, so it proves who it is with the secret of that record.
 import { join } from "node:path";
-import { ifExists, serverClient } from "@triarch/access/internal";
-import { clusterControllers, holderIdOf } from "@triarch/auth/internal";
-import { resourceRefs } from "@triarch/client/internal";
+import { ifExists, serverClient } from "@triarch/cluster-api";
+import { clusterControllers, holderIdOf } from "@triarch/auth";
+import { resourceRefs } from "@triarch/client";
 import { holderKeyFile, holderLeaseKey } from "@triarch/failover";
-import type { Topology } from "@triarch/host-files/internal";
-import { signalPodProcesses } from "@triarch/machine/internal";
-import { readOptionalFile } from "@triarch/pki/internal";
+import type { Topology } from "@triarch/host-files";
+import { signalPodProcesses } from "@triarch/machine";
+import { readOptionalFile } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpFailure } from "@triarch/supervisor/internal";
+import { HttpFailure } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 
 const timeoutMs = 3_000;
@@ -28,7 +28,7 @@ export async function reportStop(platform: Platform, { paths, urls, workers }: T
   }
 }
 
-/** For `triarch down`, whose removal of the containers does nothing while their runtime is down. */
+/** For `triarch down`, which cannot end a process that waits for a disk. */
 export async function reportRemovedPods(topology: Topology, { platform }: WithPlatform): Promise<void> {
   const uidsIn = (dataDir: string) => platform.files.readdir(join(dataDir, "pods")).catch(() => []);
   const uids = (await Promise.all(topology.workers.map(({ dataDir }) => uidsIn(dataDir)))).flat();

@@ -1,6 +1,6 @@
 // The servers that a restore has left out, such as one that joined after the restored point. Each says so before it exits.
-import type { Clock } from "@triarch/base";
-import type { UnregisteredHost } from "@triarch/host-plan";
+import { BoundedMap, type Clock } from "@triarch/base";
+import type { UnregisteredHost } from "@triarch/plans";
 
 /** Under systemd, such a server calls again at each restart. */
 const reportedForMs = 180_000;
@@ -9,7 +9,7 @@ const serversMax = 16;
 
 export class SupersededServers {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #calledAtMs = new Map<string, number>();
+  readonly #calledAtMs = new BoundedMap<string, number>(serversMax);
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
@@ -18,7 +18,6 @@ export class SupersededServers {
   heardFrom(name: string, isSuperseded: boolean): void {
     this.#calledAtMs.delete(name);
     if (isSuperseded) this.#calledAtMs.set(name, this.#clock.monotonicMs());
-    if (this.#calledAtMs.size > serversMax) this.#calledAtMs.delete(this.#calledAtMs.keys().next().value ?? "");
   }
 
   /** @param members one of them may have been rebuilt under the name of a caller, which then must not rejoin */

@@ -1,10 +1,10 @@
 // GET /v1/virtual-ip on a server's supervisor port. It needs neither a quorum nor a client certificate.
-import type { VirtualIpReport } from "@triarch/host-plan";
+import type { VirtualIpReport } from "@triarch/plans";
 import type { WithPlatform } from "@triarch/platform";
-import type { JsonRequest } from "@triarch/supervisor/internal";
+import type { JsonRequest } from "@triarch/supervisor";
 import { callServer } from "../join/join-client.ts";
 
-/** A client that accepts this type gets a stream of responses, one on each line. A server of 0.4.0 sends a single one. */
+/** A client that accepts this type gets a stream of responses, one on each line. */
 export const reportsContentType = "application/vnd.triarch.virtual-ip-reports";
 
 export interface VirtualIpResponse {
@@ -17,7 +17,7 @@ export interface VirtualIpResponse {
   readonly problem?: string | undefined;
 }
 
-/** @throws HttpFailure 404 from a server of 0.2.0; OperationError "unavailable" */
+/** @throws OperationError "unavailable" */
 export function probeVirtualIp(
   server: { readonly apiUrl: string; readonly caPem: string },
   options: JsonRequest,

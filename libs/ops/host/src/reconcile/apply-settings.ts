@@ -1,12 +1,12 @@
 // Turns the cluster's settings into this host's: fetches their files, validates the result, and puts it on trial.
-import { digestOf, isPackedRegistryFile, mergeSettings, type SharedFiles } from "@triarch/host-files/internal";
+import { digestOf, isPackedRegistryFile, mergeSettings, type SharedFiles } from "@triarch/host-files";
 import {
   appliesTo,
   differingSettings,
   extraFlagsAfter,
   isExtraFlagSetting,
   isFileSetting,
-  isList,
+  isListSetting,
   settingList,
   type DesiredHost,
   type HostSettings,
@@ -14,7 +14,7 @@ import {
   type Settings,
   type SettingsTarget,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { hasFailed, OperationError, usageError } from "@triarch/reporting";
 
 export interface SettingsSource {
@@ -106,5 +106,5 @@ async function localValue(
       throw usageError(`${name} names another kind of file`, `run \`triarch config set ${name} FILE\``);
     paths.push(await files.write(content));
   }
-  return isList(name) ? paths : paths.join();
+  return isListSetting(name) ? paths : paths.join();
 }

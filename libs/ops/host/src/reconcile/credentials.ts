@@ -1,10 +1,10 @@
 // Observes and renews a machine's certificates, and the files that embed them.
 import { createHash, createPublicKey } from "node:crypto";
 import { join } from "node:path";
-import { caNames, identitiesOf, type Identity } from "@triarch/host-files/internal";
-import type { CredentialPeriod } from "@triarch/host-plan";
+import { caNames, identitiesOf, type Identity } from "@triarch/host-files";
+import type { CredentialPeriod } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
-import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki/internal";
+import { certificateInfo, coversNames, keyPairPaths, readOptionalFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { Machine } from "../machine/machine.ts";
 
@@ -46,13 +46,13 @@ export class Credentials {
 
   /** Of the public halves of the keys that all servers share. */
   keyFingerprints(): Promise<Readonly<Record<string, string>>> {
-    const { paths, masters } = this.#machine.topology;
+    const { paths, servers } = this.#machine.topology;
     const fingerprint = async (name: string): Promise<[string, string][]> => {
       const keyPem = await readOptionalFile(join(paths.pki, `${name}.key`), { platform: this.#platform });
       const der = keyPem && createPublicKey(keyPem).export({ type: "spki", format: "der" });
       return der ? [[name, createHash("sha256").update(der).digest("hex")]] : [];
     };
-    if (masters.length === 0 || this.#writtenFor === undefined) return Promise.resolve({});
+    if (servers.length === 0 || this.#writtenFor === undefined) return Promise.resolve({});
     this.#fingerprints ??= Promise.all([...caNames, "sa"].map(fingerprint)).then((found) =>
       Object.fromEntries(found.flat()),
     );
@@ -66,12 +66,12 @@ export class Credentials {
 
   #filesKey(): string {
     const { topology, hosts } = this.#machine;
-    return JSON.stringify([topology.urls, hosts[0]?.servers, topology.masters.map(({ store }) => store?.members)]);
+    return JSON.stringify([topology.urls, hosts[0]?.servers, topology.servers.map(({ store }) => store?.members)]);
   }
 
   async #certificatePeriod(): Promise<CredentialPeriod | undefined> {
     const { topology } = this.#machine;
-    const authorities = (topology.masters.length > 0 ? caNames : ["ca"]).map((name) => ({ name, identity: undefined }));
+    const authorities = (topology.servers.length > 0 ? caNames : ["ca"]).map((name) => ({ name, identity: undefined }));
     const leaves = identitiesOf(topology).map((identity) => ({ name: identity.name, identity }));
     const known = new Map<string, CredentialPeriod | undefined>();
     for (const { name, identity } of [...authorities, ...leaves]) {

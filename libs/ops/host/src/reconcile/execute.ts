@@ -8,10 +8,10 @@ import {
   setStoreAside,
   writeStoreTag,
   type SharedFiles,
-} from "@triarch/host-files/internal";
-import type { DesiredHost, HostAction } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import type { DesiredHost, HostAction } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { Machine } from "../machine/machine.ts";
 import { adoptedSettings, settingsAfter } from "./apply-settings.ts";
 import type { Credentials } from "./credentials.ts";
@@ -39,7 +39,7 @@ export async function execute(
   const fetchFile = network && ((digest: string) => network.fetchFile(digest));
   const storeFolder = (): string =>
     assertDefined(
-      machine.topology.masters.find((master) => master.name === name),
+      machine.topology.servers.find((server) => server.name === name),
       "only a server has a store",
     ).dataDir;
   switch (action.kind) {

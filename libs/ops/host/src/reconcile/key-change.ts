@@ -8,8 +8,8 @@ import {
   type EncryptionConfiguration,
   type KmsSeeds,
 } from "@triarch/encryption";
-import type { SharedFiles } from "@triarch/host-files/internal";
-import { typedSettings, type SharedSettings } from "@triarch/host-plan";
+import type { SharedFiles } from "@triarch/host-files";
+import { typedSettings, type SharedSettings } from "@triarch/plans";
 import { messageOf, usageError } from "@triarch/reporting";
 
 const secret = new Uint8Array(32);

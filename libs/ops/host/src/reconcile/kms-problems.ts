@@ -1,12 +1,16 @@
-import { serverClient } from "@triarch/access/internal";
+import { serverClient } from "@triarch/cluster-api";
 import { utf8Text } from "@triarch/base";
-import type { Topology } from "@triarch/host-files/internal";
-import { typedSettings } from "@triarch/host-plan";
+import type { Topology } from "@triarch/host-files";
+import { typedSettings } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
-/** What a master's API server reports of its KMS plugins. Nothing if it does not respond. */
-export async function kmsProblems(platform: Platform, topology: Topology, master: string): Promise<readonly string[]> {
-  const server = topology.masters.findIndex(({ name }) => name === master);
+/** What a server's API server reports of its KMS plugins. Nothing if it does not respond. */
+export async function kmsProblems(
+  platform: Platform,
+  topology: Topology,
+  apiServer: string,
+): Promise<readonly string[]> {
+  const server = topology.servers.findIndex(({ name }) => name === apiServer);
   if (server < 0 || typedSettings(topology.settings).encryptionProviderConfig === undefined) return [];
   type Report = { readonly plugins?: readonly { readonly problem?: string }[] };
   const report = await serverClient(platform, topology, { server, timeoutMs: 1_000 })

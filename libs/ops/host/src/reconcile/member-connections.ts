@@ -1,8 +1,8 @@
 // Keeps the connections to the etcd ports open between the reconciler's passes, because a TLS handshake costs far more
 // than the requests of a pass.
 import { isDeepStrictEqual } from "node:util";
-import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc/internal";
-import type { ClientTls } from "@triarch/host-files/internal";
+import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
+import type { ClientTls } from "@triarch/host-files";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 
 const timeoutMs = 2_000;

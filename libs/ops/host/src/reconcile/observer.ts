@@ -1,12 +1,12 @@
 // Finds out what `planHost` needs to know about one host. It changes nothing.
-import { isApiReady, ifExists, serverClient } from "@triarch/access/internal";
-import { networkNotReadyMessage, type Node } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client/internal";
-import { observeStore } from "@triarch/host-files/internal";
+import { isApiReady, ifExists, serverClient } from "@triarch/cluster-api";
+import { lacksOnlyNetwork, type Node } from "@triarch/apimachinery";
+import { resourceRefs } from "@triarch/client";
+import { observeStore } from "@triarch/host-files";
 import {
   expectedStoreId,
   isStarted,
-  mayRunMaster,
+  mayRunServer,
   ordersOf,
   settingsTargetOf,
   type CredentialPeriod,
@@ -17,7 +17,7 @@ import {
   type OperationsStatus,
   type Peer,
   type RolloutStatus,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import type { Machine, PeerNews } from "../machine/machine.ts";
@@ -64,24 +64,25 @@ export class Observer {
   async observe(desired: DesiredHost, credentials: CredentialPeriod | undefined): Promise<Observation> {
     const { machine, groups } = this.#options;
     const { name } = desired;
-    const master = machine.topology.masters.find((candidate) => candidate.name === name);
+    const server = machine.topology.servers.find((candidate) => candidate.name === name);
     const nowMs = this.#platform.clock.nowMs();
     const mayCall = credentials !== undefined && credentials.notBeforeMs <= nowMs && nowMs < credentials.notAfterMs;
     const states = {
       port: (await machine.network?.portState()) ?? "empty",
-      master: groups.state(name, "master"),
+      apiserver: groups.state(name, "apiserver"),
       control: groups.state(name, "control"),
       node: groups.state(name, "node"),
     };
     const [news, address, isReady, nodeProblem] = await Promise.all([
       mayCall ? this.#news(desired) : undefined,
       machine.network?.address() ?? { hasAddress: true, detectedAddress: undefined },
-      mayCall && isStarted(states.master) && isApiReady(machine.topology, name, { platform: this.#platform }),
+      mayCall && isStarted(states.apiserver) && isApiReady(machine.topology, name, { platform: this.#platform }),
       this.#nodeProblem(name),
     ]);
-    const store = master === undefined ? noStore : observeStore(master.dataDir, { platform: this.#platform });
-    const isStarting = !isReady && states.master !== "failing" && mayRunMaster(desired, store) && !isLearner(desired);
-    const members = news && master && !isStarting ? await this.#members(desired, news.peers, isReady) : undefined;
+    const store = server === undefined ? noStore : observeStore(server.dataDir, { platform: this.#platform });
+    const isStarting =
+      !isReady && states.apiserver !== "failing" && mayRunServer(desired, store) && !isLearner(desired);
+    const members = news && server && !isStarting ? await this.#members(desired, news.peers, isReady) : undefined;
     const rollout = this.#options.rollout();
     const operations = this.#options.operations();
     const observed: ObservedHost = {
@@ -99,12 +100,12 @@ export class Observer {
       learnerLag: members?.lag,
       isApiReady: isReady,
       nodeProblem,
-      // An agent has its target from a server. A local worker has none, because it shares the masters' settings.
+      // An agent has its target from a server. A local worker has none, because it shares the servers' settings.
       target: desired.role === "agent" ? news?.target : rollout && settingsTargetOf(rollout, desired),
       orders: desired.role === "agent" ? news?.orders : operations && ordersOf(operations, name),
       versions: await machine.installation?.versions(),
-      masterAgeMs:
-        this.#platform.clock.monotonicMs() - (groups.started(master?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
+      serverAgeMs:
+        this.#platform.clock.monotonicMs() - (groups.started(server?.process ?? "")?.startedAtMonotonicMs ?? Infinity),
       trialAgeMs: this.#trialAgeMs(desired),
     };
     const quorumFailures = members?.quorum === undefined ? (members?.failures ?? []) : [];
@@ -119,12 +120,12 @@ export class Observer {
     const { machine, reports } = this.#options;
     if (machine.network !== undefined) return machine.network.exchange(reports.get(name));
     const others = [...reports.values()].filter((report) => report.role === "server" && report.name !== name);
-    // A master that is about to restart reports itself unready. Here hosts take turns, so it still counts until it does.
+    // A server that is about to restart reports itself unready. Here hosts take turns, so it still counts until it does.
     const peers = others.map((report) => ({ ...report, isApiReady: report.hasQuorum }));
     return { peers, reports: others, notices: [] };
   }
 
-  /** A server that works reads its own member. Any other reads those of the peers, also of ones that run 0.2.0. */
+  /** A server that works reads its own member. Any other reads those of the peers. */
   async #members(desired: DesiredHost, peers: readonly Peer[], isReady: boolean) {
     const { topology } = this.#options.machine;
     const { readQuorum, learnerLag } = await import("./store-members.ts");
@@ -165,8 +166,7 @@ export class Observer {
       const nowMs = this.#platform.clock.nowMs();
       const ready = node && currentReadyCondition(node, { startedAtMs: nowMs - ageMs, nowMs });
       // A network provider is installed through the API after the host has started, so the host cannot wait for it.
-      const lacksOnlyNetwork = ready?.message?.startsWith(networkNotReadyMessage) === true;
-      if (ready?.status !== "True" && !lacksOnlyNetwork) return ready?.message ?? "the kubelet is starting";
+      if (ready?.status !== "True" && !lacksOnlyNetwork(ready)) return ready?.message ?? "the kubelet is starting";
     } catch (error) {
       return `cannot reach the API: ${messageOf(error)}`;
     }

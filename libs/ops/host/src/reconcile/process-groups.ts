@@ -1,15 +1,9 @@
 // Compares the supervisor's processes with those that the topology describes, and makes them match.
-import { writeIfChanged, type HostProcess } from "@triarch/host-files/internal";
-import type { GroupState } from "@triarch/host-plan";
+import { writeIfChanged, type HostProcess } from "@triarch/host-files";
+import type { GroupState } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import {
-  isCrashLooping,
-  stopOrder,
-  type ManagedProcess,
-  type ProcessSpec,
-  type Supervisor,
-} from "@triarch/supervisor/internal";
-import { isProxy, readinessFailures } from "../machine/proxy-health.ts";
+import { isCrashLooping, stopOrder, type ManagedProcess, type ProcessSpec, type Supervisor } from "@triarch/supervisor";
+import { isProxy, readinessFailures } from "../checks/proxy-health.ts";
 
 type SupervisedGroup = ProcessSpec["group"];
 
@@ -42,7 +36,7 @@ export class ProcessGroups {
   state(host: string, group: SupervisedGroup): GroupState {
     const wanted = this.#wantedOf(host, group);
     const children = this.#childrenOf(host, group);
-    if (group === "master" && children.some((child) => child.isHeld)) return "held";
+    if (group === "apiserver" && children.some((child) => child.isHeld)) return "held";
     if (children.length === 0) return wanted.length > 0 ? "absent" : "empty";
     // The guard starts ahead of its group.
     if (children.every(({ spec }) => this.#supervisor.isLasting(spec.name))) return "absent";
@@ -53,8 +47,8 @@ export class ProcessGroups {
   async run(host: string, group: SupervisedGroup): Promise<void> {
     if (group === "node") this.withoutPods.delete(host);
     const replacing = this.#wantedOf(host, group).filter((process) => !this.#isCurrent(process));
-    // A full disk must not keep a master from starting. Each pass tries again.
-    if (group === "master") await this.updateBundle().catch(() => undefined);
+    // A full disk must not keep a server from starting. Each pass tries again.
+    if (group === "apiserver") await this.updateBundle().catch(() => undefined);
     await Promise.all(this.#unwantedOf(host, group).map((name) => this.#remove(name)));
     await Promise.all(
       replacing.map(async (process) => {
@@ -85,7 +79,7 @@ export class ProcessGroups {
     await Promise.all(left.map(({ process }) => this.#remove(process.name)));
   }
 
-  /** Keeps the list of members in the configuration of running masters current, for their next restart. */
+  /** Keeps the list of members in the configuration of running servers current, for their next restart. */
   async updateConfigs(): Promise<void> {
     for (const process of this.#wanted()) {
       if (process.config !== undefined && this.#isCurrent(process))

@@ -1,7 +1,6 @@
 // The one loop of a machine: for each of its hosts it observes, plans and executes. `up`, `server` and `agent` all run it.
 import { assert, serialQueue } from "@triarch/base";
-import type { ClusterObjects } from "@triarch/cluster-controllers";
-import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files/internal";
+import { certificateLifetimeMs, type HostProcess, type SharedFiles } from "@triarch/host-files";
 import {
   planHost,
   type CredentialPeriod,
@@ -11,12 +10,13 @@ import {
   type HostState,
   type HostView,
   type Keyring,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
-import type { LedgerEntry } from "@triarch/pki/internal";
+import type { LedgerEntry } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import type { Supervisor } from "@triarch/supervisor/internal";
-import { forwardingLogger, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
+import type { Supervisor } from "@triarch/supervisor";
+import { forwardingLogger, type Logger } from "@triarch/telemetry";
+import type { ClusterObjects } from "../controllers/cluster-objects.ts";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -43,14 +43,15 @@ const affectingCredentials: readonly HostAction["kind"][] = [
   "adopt-settings",
 ];
 
-export type ReconcilerOptions = LoggerOrSay & {
+export interface ReconcilerOptions {
+  readonly logger: Logger;
   readonly machine: Machine;
   readonly supervisor: Supervisor;
   readonly processes: () => readonly HostProcess[];
   readonly files: SharedFiles;
   /** Absent on an agent, and in a scratch cluster whose objects must not change. */
   readonly objects: ClusterObjects | undefined;
-};
+}
 
 /** A host's state at the end of a pass. */
 export interface HostOutcome {
@@ -80,11 +81,11 @@ export class Reconciler {
     this.#platform = platform;
     const { machine, supervisor, processes, objects } = options;
     this.#options = options;
-    this.#logger = loggerOf(options);
+    this.#logger = options.logger;
     this.groups = new ProcessGroups(platform, supervisor, processes);
     this.#credentials = new Credentials(platform, machine);
     this.#keys =
-      machine.topology.masters.length > 0
+      machine.topology.servers.length > 0
         ? new KeySync(platform, machine, this.#logger)
         : new AgentTrust(platform, machine);
     const parts = { machine, groups: this.groups, reports: this.reports };

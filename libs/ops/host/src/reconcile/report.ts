@@ -8,7 +8,7 @@ import {
   type Membership,
   type Quorum,
   type SharedSettings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
 export interface ReportParts {
@@ -45,8 +45,8 @@ export function hostReport(
     servers: desired.servers,
     state,
     hasQuorum: quorum !== undefined && observed.isApiReady,
-    isServing: isStarted(observed.groups.master),
-    isApiReady: observed.isApiReady && observed.groups.master === "running",
+    isServing: isStarted(observed.groups.apiserver),
+    isApiReady: observed.isApiReady && observed.groups.apiserver === "running",
     storeId: membership.kind === "member" ? membership.storeId : undefined,
     memberRole: memberRoleOf(membership, quorum),
     certificatesExpireAtMs: observed.credentials?.notAfterMs ?? 0,

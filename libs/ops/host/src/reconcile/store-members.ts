@@ -1,8 +1,8 @@
 // Reads and changes the store's members through the etcd ports. Agents never load this module.
-import { MemberAccess } from "@triarch/access/internal";
-import type { EtcdClient } from "@triarch/etcd-grpc/internal";
-import { etcdTls, type Topology } from "@triarch/host-files/internal";
-import { memberEndpoint, typedSettings, type HostAction, type Quorum } from "@triarch/host-plan";
+import { isLearnerLimit, MemberAccess } from "@triarch/cluster-api";
+import type { EtcdClient } from "@triarch/etcd-grpc";
+import { etcdTls, type Topology } from "@triarch/host-files";
+import { memberEndpoint, typedSettings, type HostAction, type Quorum } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { perPlatform, type Platform } from "@triarch/platform";
 import { MemberConnections } from "./member-connections.ts";
@@ -102,7 +102,7 @@ export async function changeMember(
 
 /** Servers that start together join in turn. The usual remedy, to remove the other learner, would undo its join. */
 export function rethrowJoinError(error: unknown): never {
-  if (!messageOf(error).includes("too many learner members")) throw error;
+  if (!isLearnerLimit(error)) throw error;
   const remedy = "servers join one at a time, and `triarch member list` shows the learner";
   throw new OperationError("unavailable", "another server is joining", { remedy, cause: error });
 }

@@ -1,6 +1,5 @@
 // Joins a supervisor, which knows only processes, to the reconciler of a machine.
-import { releaseLease } from "@triarch/access/internal";
-import { ClusterObjects, systemPorts } from "@triarch/cluster-controllers";
+import { releaseLease } from "@triarch/cluster-api";
 import {
   certificateStates,
   observeStore,
@@ -8,24 +7,27 @@ import {
   SharedFiles,
   type HostProcess,
   type Topology,
-} from "@triarch/host-files/internal";
-import { mayRunMaster, typedSettings } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { mayRunServer, typedSettings } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor/internal";
-import { loggerOf, type LoggerOrSay } from "@triarch/telemetry/internal";
+import { Supervisor, type ProcessSpec, type SupervisorOptions } from "@triarch/supervisor";
+import { type Logger } from "@triarch/telemetry";
+import { ClusterObjects } from "../controllers/cluster-objects.ts";
+import { systemPorts } from "../controllers/system/system-ports.ts";
 import type { Machine } from "../machine/machine.ts";
 import { Reconciler } from "./reconciler.ts";
 
-export type SuperviseOptions = LoggerOrSay & {
+export interface SuperviseOptions {
+  readonly logger: Logger;
   readonly machine: Machine;
   /** Runs no other component, and leaves the Cluster and Host objects alone. */
-  readonly mastersOnly?: boolean | undefined;
+  readonly serversOnly?: boolean | undefined;
   /** Further requests of the control socket. */
   readonly requests?: SupervisorOptions["requests"];
-  readonly aroundMasterStop?: SupervisorOptions["aroundMasterStop"];
+  readonly aroundServerStop?: SupervisorOptions["aroundServerStop"];
   readonly lasting?: SupervisorOptions["lasting"];
-};
+}
 
 export interface Supervised {
   readonly supervisor: Supervisor;
@@ -36,14 +38,14 @@ export interface Supervised {
 
 /** Starts nothing. */
 export function supervise(options: SuperviseOptions, { platform }: WithPlatform): Supervised {
-  const logger = loggerOf(options);
-  const { machine, mastersOnly = false, requests, aroundMasterStop, lasting } = options;
+  const logger = options.logger;
+  const { machine, serversOnly = false, requests, aroundServerStop, lasting } = options;
   const supervisor: Supervisor = new Supervisor(
     {
       paths: machine.topology.paths,
       logger,
       logSizeBytesMax: () => typedSettings(machine.topology.settings).logMaxSize * 1024 * 1024,
-      aroundMasterStop,
+      aroundServerStop,
       lasting,
       obstacle: (spec) => storeObstacle(platform, machine, spec),
       candidateExited: ({ name }, lease) => {
@@ -80,7 +82,7 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
   );
   const files = new SharedFiles(machine.topology.paths.pki, { platform });
   const objects =
-    machine.topology.masters.length > 0 && !mastersOnly
+    machine.topology.servers.length > 0 && !serversOnly
       ? new ClusterObjects({ machine, ports: systemPorts(platform, machine), signal: supervisor.signal, logger })
       : undefined;
   let cached: { readonly topology: Topology; readonly processes: readonly HostProcess[] } | undefined;
@@ -89,7 +91,7 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
     if (cached?.topology !== topology) {
       cached = {
         topology,
-        processes: mastersOnly ? scratchProcesses(platform, topology) : processesOf(topology, { platform }),
+        processes: serversOnly ? scratchProcesses(platform, topology) : processesOf(topology, { platform }),
       };
     }
     return cached.processes;
@@ -98,13 +100,13 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
   return { supervisor, reconciler, files, objects };
 }
 
-/** A master that exits is restarted before the next pass, and would create an empty store if its own has just gone. */
+/** A server that exits is restarted before the next pass, and would create an empty store if its own has just gone. */
 function storeObstacle(platform: Platform, { topology, hosts }: Machine, spec: ProcessSpec): string | undefined {
-  const master = topology.masters.find(({ process }) => process === spec.name);
-  const desired = hosts.find(({ name }) => name === master?.name);
-  if (master === undefined || desired === undefined) return undefined;
+  const server = topology.servers.find(({ process }) => process === spec.name);
+  const desired = hosts.find(({ name }) => name === server?.name);
+  if (server === undefined || desired === undefined) return undefined;
   try {
-    return mayRunMaster(desired, observeStore(master.dataDir, { platform }))
+    return mayRunServer(desired, observeStore(server.dataDir, { platform }))
       ? undefined
       : "its store is missing or superseded";
   } catch (error) {
@@ -118,6 +120,6 @@ function scratchProcesses(platform: Platform, topology: Topology): readonly Host
     ([name]) => !/authentication|authorization|admission|manifests/.test(name),
   );
   return processesOf({ ...topology, settings: Object.fromEntries(kept), isScratch: true }, { platform }).filter(
-    ({ group }) => group === "master",
+    ({ group }) => group === "apiserver",
   );
 }

@@ -1,12 +1,12 @@
 // Verifies the address that a server gives its clients. While the virtual IP has not responded, as after a rebuild or a
 // move into another subnet, kubeconfigs and join commands name the server's own address. A failover changes nothing here.
-import { serverClient } from "@triarch/access/internal";
-import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files/internal";
-import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
-import type { Logger } from "@triarch/telemetry/internal";
+import { serverClient } from "@triarch/cluster-api";
+import { ownEndpoint, writeKubeconfigs } from "@triarch/host-files";
+import { typedSettings, virtualIpUrl } from "@triarch/plans";
+import type { Logger } from "@triarch/telemetry";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
 import type { VirtualIp } from "../virtual-ip/virtual-ip.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 /** The servers elect a holder well within this time. */
 const electionMsMax = 20_000;

@@ -1,9 +1,9 @@
 // The original cluster may have come back between a restore and the restored server's first start. This check precedes
 // the supervisor's port and every call to another host, from which the original's servers would learn that they are
 // superseded, and the member, which would take the virtual IP and write to the backups.
-import { findLivingServer } from "@triarch/enrollment";
+import { findLivingServer } from "@triarch/cluster-api";
 import { OperationError } from "@triarch/reporting";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 /**
  * The finding is recorded. The original has accepted writes since the restore, and systemd would otherwise repeat the

@@ -1,8 +1,8 @@
 // A server that leads the store hands over as soon as the machine begins to shut down, before its pods have stopped.
-import { MemberAccess, openCluster } from "@triarch/access/internal";
+import { MemberAccess, openCluster } from "@triarch/cluster-api";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 export async function handOverLeadership(
   platform: Platform,

@@ -7,14 +7,14 @@ import {
   type HostPaths,
   type HostProcess,
   type HostSpec,
-} from "@triarch/host-files/internal";
-import { compareVersions, guardOutlives, type SupervisorEnding } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { compareVersions, guardOutlives, type SupervisorEnding } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import { LastingProcess } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
-import { isOwnAddress } from "../machine/checks.ts";
-import { hasMachineNetwork, ownService, reasonForSignal } from "../machine/systemd-service.ts";
-import { guardUnit } from "../machine/systemd-unit.ts";
+import { LastingProcess } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
+import { isOwnAddress } from "../checks/checks.ts";
+import { hasMachineNetwork, ownService, reasonForSignal } from "../systemd/systemd-service.ts";
+import { guardUnit } from "../systemd/systemd-unit.ts";
 import { keepSoftdog } from "./keep-softdog.ts";
 import { installedVersion, keepHostPrograms } from "./self-restart.ts";
 

@@ -1,20 +1,20 @@
 // Presents a server or an agent to the reconciler.
-import { mayBeBehindNat, readTls, withHostChange } from "@triarch/host-files/internal";
-import { typedSettings, type UnregisteredHost } from "@triarch/host-plan";
+import { mayBeBehindNat, readTls, withHostChange } from "@triarch/host-files";
+import { typedSettings, type UnregisteredHost } from "@triarch/plans";
 import { hasFailed, messageOf, OperationError } from "@triarch/reporting";
-import type { Logger } from "@triarch/telemetry/internal";
-import { checkAccidentalMove } from "../machine/accidental-move.ts";
-import { deviceOf, linkOf, successorOf } from "../machine/address-candidates.ts";
-import { isOwnAddress, readNetworkState } from "../machine/checks.ts";
+import type { Logger } from "@triarch/telemetry";
+import { checkAccidentalMove } from "../checks/accidental-move.ts";
+import { deviceOf, linkOf, successorOf } from "../network/address-candidates.ts";
+import { isOwnAddress, readNetworkState } from "../checks/checks.ts";
 import type { HostInstallation, Machine } from "../machine/machine.ts";
-import { requireWireGuard } from "../machine/wireguard-checks.ts";
+import { requireWireGuard } from "../checks/wireguard-checks.ts";
 import { callPeer, type FilesMessage } from "../peers/peer-client.ts";
 import type { PeerExchange } from "../peers/peer-exchange.ts";
-import { isOnInterface } from "../machine/held-address.ts";
+import { isOnInterface } from "../network/held-address.ts";
 import { requireUnused } from "../virtual-ip/validate.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 import type { ServerChores } from "./server-chores.ts";
-import type { SupervisorPort } from "./supervisor-port.ts";
+import type { SupervisorPort } from "../port/supervisor-port.ts";
 
 export interface HostMachineParts {
   readonly host: InstalledHost;
@@ -70,7 +70,7 @@ export function hostMachine({
         });
         host.mustConfirm = false;
       },
-      stopPods: async () => (await import("./removed-pods.ts")).stopRemovedPods(host, logger),
+      stopPods: async () => (await import("../installed/removed-pods.ts")).stopRemovedPods(host, logger),
       maintain: async (quorum) => {
         exchange.follow(quorum);
         chores ??= new (await import("./server-chores.ts")).ServerChores(host, logger);

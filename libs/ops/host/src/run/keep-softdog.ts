@@ -1,8 +1,8 @@
 // Loads softdog for a host that has chosen it, and again if it has been unloaded. Only the guard arms it.
-import { typedSettings, type Settings } from "@triarch/host-plan";
-import { loadSoftdog, softdog, softdogRemedy } from "@triarch/machine/internal";
+import { typedSettings, type Settings } from "@triarch/plans";
+import { loadSoftdog, softdog, softdogRemedy } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 const checkEveryMs = 30_000;
 

@@ -1,26 +1,26 @@
 // Runs a server or an agent in the foreground. A first join that fails is rolled back, in the cluster and on disk.
 import { join } from "node:path";
-import { heldVolumes, mayBeBehindNat } from "@triarch/host-files/internal";
-import { typedSettings } from "@triarch/host-plan";
-import { watchShutdown } from "@triarch/machine/internal";
+import { heldVolumes, mayBeBehindNat } from "@triarch/host-files";
+import { typedSettings } from "@triarch/plans";
+import { watchShutdown } from "@triarch/machine";
 import { messageOf } from "@triarch/reporting";
-import { glibcAllocator, manageThreadMemory, type Logger } from "@triarch/telemetry/internal";
+import { glibcAllocator, manageThreadMemory, type Logger } from "@triarch/telemetry";
 import { Unavailable } from "../join/join-client.ts";
 import { SelfRestart } from "./self-restart.ts";
-import { ServiceNotifier } from "../machine/systemd-notify.ts";
+import { ServiceNotifier } from "../systemd/systemd-notify.ts";
 import { AgentReceipts } from "../peers/agent-receipts.ts";
 import { PeerExchange } from "../peers/peer-exchange.ts";
 import { supervise } from "../reconcile/supervise.ts";
-import { holdAddress } from "../machine/held-address.ts";
-import { Sites } from "./sites.ts";
+import { holdAddress } from "../network/held-address.ts";
+import { Sites } from "../sites/sites.ts";
 import { VirtualIp } from "../virtual-ip/virtual-ip.ts";
 import { ClientAddress } from "./client-address.ts";
 import { HostGuard, type HostEnding } from "./host-guard.ts";
 import { hostMachine } from "./host-machine.ts";
-import type { InstalledHost } from "./installed-host.ts";
-import { PortRoutes } from "./port-routes.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
+import { PortRoutes } from "../port/port-routes.ts";
 import { StartWatch } from "./start-watch.ts";
-import { SupervisorPort } from "./supervisor-port.ts";
+import { SupervisorPort } from "../port/supervisor-port.ts";
 
 export interface HostContext {
   readonly signal: AbortSignal;
@@ -53,7 +53,7 @@ async function superviseHost(
     stop: (reason) => void supervisor.stop(reason),
   });
   const notifier = new ServiceNotifier(host.platform, host.platform.process.env, logger);
-  const faultModule = typedSettings(host.spec.settings).allowFaults ? await import("./faults.ts") : undefined;
+  const faultModule = typedSettings(host.spec.settings).allowFaults ? await import("../port/faults.ts") : undefined;
   const faults = await faultModule?.faultHandler(host, logger);
   const exchange = new PeerExchange(host.platform, {
     desired: () => host.desired,
@@ -84,7 +84,7 @@ async function superviseHost(
         logger,
       }),
       logger,
-      aroundMasterStop: (stop) => virtualIp.whileWithdrawn(stop),
+      aroundServerStop: (stop) => virtualIp.whileWithdrawn(stop),
       lasting: { process: guard.process, end: () => guard.end(ending()) },
     },
     { platform: host.platform },
@@ -130,7 +130,7 @@ async function superviseHost(
   if (!signal.aborted) installation.replaceProcessIfRequested();
 }
 
-/** Without logind, the master still hands over when it is stopped. */
+/** Without logind, the server still hands over when it is stopped. */
 function handOverAtShutdown(host: InstalledHost, logger: Logger, signal: AbortSignal): Promise<void> {
   const prepare = async (): Promise<void> =>
     (await import("./hand-over.ts")).handOverLeadership(host.platform, host.paths.root, host.spec.name, logger);
@@ -158,7 +158,7 @@ async function discardJoin(host: InstalledHost, logger: Logger): Promise<void> {
     await host.call("abort").catch((error: unknown) => {
       if (error instanceof Unavailable) throw error;
     });
-    await (await import("../machine/clean-up.ts")).cleanUpNodes(host.topology, { platform: host.platform });
+    await (await import("../teardown/clean-up.ts")).cleanUpNodes(host.topology, { platform: host.platform });
     const entries = (await host.platform.files.readdir(root)).filter(
       (entry) => !["lost+found", "agent", "host.json"].includes(entry),
     );

@@ -1,14 +1,14 @@
 // A server or an agent restarts on the installed version by replacing its own process, so systemd or a terminal sees no exit.
 import { join, resolve } from "node:path";
-import type { HostPaths } from "@triarch/host-files/internal";
-import { isVersion } from "@triarch/host-plan";
-import { tryCommand } from "@triarch/machine/internal";
+import type { HostPaths } from "@triarch/host-files";
+import { isVersion } from "@triarch/plans";
+import { tryCommand } from "@triarch/machine";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { installationFolder, keepPrograms } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { installationFolder, keepPrograms } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import type { HostInstallation } from "../machine/machine.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 export interface SelfRestartOptions {
   readonly host: InstalledHost;

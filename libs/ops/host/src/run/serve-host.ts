@@ -1,20 +1,14 @@
 // The whole of `triarch server` and `triarch agent`: the guard first, then the enrolment with its checks, then the host.
-import {
-  hostGuardName,
-  hostPaths,
-  mayBeBehindNat,
-  requireDataDirectory,
-  type HostSpec,
-} from "@triarch/host-files/internal";
-import { typedSettings, type Settings } from "@triarch/host-plan";
+import { hostGuardName, hostPaths, mayBeBehindNat, requireDataDirectory, type HostSpec } from "@triarch/host-files";
+import { typedSettings, type Settings } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import { SupervisorClient, supervisorLogger } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
-import { holdAddress } from "../machine/held-address.ts";
-import { enrollHost } from "./enroll.ts";
-import { givenAddress } from "./host-address.ts";
+import { SupervisorClient, supervisorLogger } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
+import { holdAddress } from "../network/held-address.ts";
+import { enrollHost } from "./enroll/enroll.ts";
+import { givenAddress } from "./enroll/host-address.ts";
 import { HostGuard } from "./host-guard.ts";
-import type { HostOptions } from "./host-options.ts";
+import type { HostOptions } from "../installed/host-options.ts";
 import { runHost, type HostContext } from "./run-host.ts";
 
 export async function serveHost(
@@ -56,7 +50,7 @@ async function startGuardFirst(
 ): Promise<HostGuard | undefined> {
   const paths = hostPaths(options.dataDir);
   const supervisor = new SupervisorClient(paths, { platform });
-  // The enrolment deals with another supervisor, and stops a guard of 0.4.0, which cannot hand over.
+  // The enrolment deals with another supervisor, and stops a guard that was not handed over.
   const isTaken = (await supervisor.leftOvers()).some(({ name }) => name === "supervisor" || name === hostGuardName);
   if (isTaken || (await supervisor.status()) !== undefined) return undefined;
   const isChanging = options.rejoin || (givenAddress(options.settings) ?? spec.address) !== spec.address;

@@ -1,12 +1,18 @@
 // What each server does beside its plan while it has a quorum. Agents never load this module.
-import { ifExists, serverClient } from "@triarch/access/internal";
-import { HostRegistry, Reservations } from "@triarch/enrollment";
-import { isListening } from "@triarch/host-files/internal";
-import { addressOf, lifecycleProgress, typedSettings, type Quorum, type QuorumMember } from "@triarch/host-plan";
-import { clusterName, objectRefs, type ClusterObject } from "@triarch/objects";
-import type { Logger } from "@triarch/telemetry/internal";
+import {
+  clusterName,
+  type ClusterObject,
+  HostRegistry,
+  ifExists,
+  objectRefs,
+  Reservations,
+  serverClient,
+} from "@triarch/cluster-api";
+import { isListening } from "@triarch/host-files";
+import { addressOf, lifecycleProgress, typedSettings, type Quorum, type QuorumMember } from "@triarch/plans";
+import type { Logger } from "@triarch/telemetry";
 import { changeMember } from "../reconcile/store-members.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 /** A joining learner whose peer port stays closed this long is removed. */
 const abandonedAfterMs = 45_000;

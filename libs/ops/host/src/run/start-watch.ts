@@ -1,13 +1,13 @@
 // Decides when a server or an agent is up, and when its start has failed for good.
-import { isListening } from "@triarch/host-files/internal";
-import type { HostState } from "@triarch/host-plan";
+import { isListening } from "@triarch/host-files";
+import type { HostState } from "@triarch/plans";
 import { hasFailed, messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { requireNoCrashLoop, type ProcessStatus, type Supervisor } from "@triarch/supervisor";
+import type { Logger } from "@triarch/telemetry";
 import { recoveryKeyNotice } from "../keys/recovery-key-notice.ts";
 import type { HostOutcome } from "../reconcile/reconciler.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 const joinTimeoutMs = 2 * 60_000;
 /** Enough to transfer a database of the default quota at 4 MB/s. */
@@ -55,7 +55,7 @@ export class StartWatch {
     const { isFirstJoin, settings } = this.#host.desired;
     const statuses = [...this.#supervisor.processes.values()].map((child) => child.status);
     // A voter keeps running whatever its other components do, because the quorum may depend on it.
-    const essential = statuses.filter(({ group }) => isFirstJoin || group === "master");
+    const essential = statuses.filter(({ group }) => isFirstJoin || group === "apiserver");
     if (settings.trial === undefined) await this.#requireNoCrashLoop(essential, report.state);
     const isPassing = (error: unknown): boolean => hasFailed(error, "unavailable") || hasFailed(error, "noQuorum");
     const lasting = failures.find(({ error }) => !isPassing(error));

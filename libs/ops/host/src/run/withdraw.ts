@@ -1,8 +1,8 @@
 // Takes a server out of the store again when its first join fails.
-import { expectedStoreId } from "@triarch/host-plan";
+import { expectedStoreId } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import { changeMember, readQuorum } from "../reconcile/store-members.ts";
-import type { InstalledHost } from "./installed-host.ts";
+import type { InstalledHost } from "../installed/installed-host.ts";
 
 /** Removes this server if it is still a learner. @returns false if it votes, in which case its data must be kept */
 export async function withdrawLearner({ platform, desired, topology }: InstalledHost): Promise<boolean> {

@@ -2,7 +2,7 @@
 // through a quorum, and its certificate is valid for the address.
 import { checkServerIdentity } from "node:tls";
 import { heartbeatsContentType, heartbeatsParameter } from "@triarch/apimachinery";
-import { readTls, type HostPaths } from "@triarch/host-files/internal";
+import { readTls, type HostPaths } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 import { Poller, pollTicks, tickMsOn } from "./polling.ts";
 

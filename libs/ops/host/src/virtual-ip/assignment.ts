@@ -1,12 +1,11 @@
 // The virtual IP on this machine's interface. It has a lifetime in the kernel, so it also leaves a server whose
 // supervisor hangs or was killed.
 import { isIPv6 } from "node:net";
-import { announceAddress, AnnounceError } from "@triarch/announcer";
-import { runCommand, tryCommand } from "@triarch/machine/internal";
-import { hostPort } from "@triarch/host-plan";
+import { announceAddress, AnnounceError, runCommand, tryCommand } from "@triarch/machine";
+import { hostPort } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
-import { synFilter } from "../machine/syn-filter.ts";
+import type { Logger } from "@triarch/telemetry";
+import { synFilter } from "../network/syn-filter.ts";
 import { hostRoute, type Link } from "./link.ts";
 
 const lifetimeMs = 8_000;
@@ -89,7 +88,7 @@ export class Assignment {
   async drain(): Promise<void> {
     this.#isDraining = await synFilter(this.#platform, "-I", this.#address);
     const deadlineMs = this.#platform.clock.monotonicMs() + drainMsMax;
-    while (this.#isDraining && this.#platform.clock.monotonicMs() < deadlineMs && (await this.#connections()) !== "")
+    while (this.#isDraining && this.#platform.clock.monotonicMs() < deadlineMs && !(await this.#isIdle()))
       await this.#platform.timers.sleep(drainCheckMs);
     await this.#resetConnections();
   }
@@ -105,10 +104,15 @@ export class Assignment {
     await this.#connections("--kill");
   }
 
+  /** The header alone tells an empty list from a failure. */
+  async #isIdle(): Promise<boolean> {
+    return /^State.*$/.test(await this.#connections());
+  }
+
   async #connections(...flags: readonly string[]): Promise<string> {
     const filter = ["state", "established", "state", "syn-recv", "src", hostPort(this.#address, "*")];
     return (
-      await tryCommand("ss", ["--no-header", "--tcp", "--numeric", ...flags, ...filter], {
+      await tryCommand("ss", ["--tcp", "--numeric", ...flags, ...filter], {
         ...quick,
         platform: this.#platform,
       })

@@ -1,8 +1,8 @@
 // This server's part in the election for one virtual IP: it observes, calls `planVirtualIp` and executes.
-import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/host-plan";
+import { planVirtualIp, virtualIpReport, type VirtualIpView } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
-import { removeLeftOverFilter } from "../machine/syn-filter.ts";
+import type { Logger } from "@triarch/telemetry";
+import { removeLeftOverFilter } from "../network/syn-filter.ts";
 import type { VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import { Assignment } from "./assignment.ts";
 import { failureOf, type Failure } from "./failure.ts";

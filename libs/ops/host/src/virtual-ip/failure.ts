@@ -1,6 +1,5 @@
 // Why a server could not hold the virtual IP. The address does not move back, so no later claim may come to clear the problem.
-import { AnnounceError } from "@triarch/announcer";
-import { CommandError } from "@triarch/machine/internal";
+import { AnnounceError, CommandError } from "@triarch/machine";
 import { hasFailed, messageOf, OperationError } from "@triarch/reporting";
 
 export interface Failure {

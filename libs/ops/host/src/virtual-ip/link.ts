@@ -2,8 +2,8 @@
 import { isIPv6 } from "node:net";
 import type { NetworkInterfaceInfo } from "node:os";
 import { addressBits, canonicalAddress, containsAddress, parseIpRange } from "@triarch/apimachinery";
-import { bindAddress, isLoopback, type HostOutline } from "@triarch/host-files/internal";
-import { typedSettings } from "@triarch/host-plan";
+import { bindAddress, isLoopback, type HostOutline } from "@triarch/host-files";
+import { typedSettings } from "@triarch/plans";
 import { usageError } from "@triarch/reporting";
 
 export interface Link {

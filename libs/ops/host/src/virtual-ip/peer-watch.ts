@@ -1,8 +1,8 @@
 // Follows what one other server reports about the virtual IP.
-import { supervisorUrl } from "@triarch/enrollment";
-import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/host-plan";
-import { knock } from "@triarch/outbound/internal";
-import { readPolledFile } from "@triarch/pki/internal";
+import { supervisorUrl } from "@triarch/cluster-api";
+import { addressOf, type VirtualIpPeer, type VirtualIpReport } from "@triarch/plans";
+import { knock } from "@triarch/net";
+import { readPolledFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { checkIsServer } from "../join/join-client.ts";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
@@ -79,7 +79,6 @@ export class PeerWatch {
     this.#unreachableMs = 0;
     if (response.body === this.#body) return;
     this.#body = response.body;
-    // A server of 0.2.0 responds with 404.
     const { address, election } = response.statusCode === 200 ? parse(response.body) : {};
     this.#report = address === this.#address && election !== undefined ? election : { canHold: false };
     this.#onChange();

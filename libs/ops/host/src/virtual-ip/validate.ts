@@ -1,10 +1,10 @@
 // The checks before a server accepts a new virtual IP.
 import { join } from "node:path";
-import type { HostOutline } from "@triarch/host-files/internal";
-import { typedSettings, virtualIpUrl } from "@triarch/host-plan";
-import { hasCommand, networkReader, tryCommand } from "@triarch/machine/internal";
+import type { HostOutline } from "@triarch/host-files";
+import { typedSettings, virtualIpUrl } from "@triarch/plans";
+import { hasCommand, networkReader, tryCommand } from "@triarch/machine";
 import { usageError } from "@triarch/reporting";
-import { knock } from "@triarch/outbound/internal";
+import { knock } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
 import { probeVirtualIp } from "../peers/virtual-ip-probe.ts";
 import { findLink } from "./link.ts";

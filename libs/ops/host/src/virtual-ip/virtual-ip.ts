@@ -1,9 +1,9 @@
 // Keeps a server's candidacy in step with the setting, and hands the address over before its API server stops.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { serialQueue } from "@triarch/base";
-import { typedSettings } from "@triarch/host-plan";
+import { typedSettings } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { reportsContentType, type VirtualIpResponse } from "../peers/virtual-ip-probe.ts";
 import type { Candidate } from "./candidate.ts";
 import type { CurrentHost } from "./watches.ts";

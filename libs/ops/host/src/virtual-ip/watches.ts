@@ -1,7 +1,7 @@
 // What a candidate knows: whether its own API server is ready, and what the other servers report.
 import { join } from "node:path";
-import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/host-files/internal";
-import type { VirtualIpPeer } from "@triarch/host-plan";
+import { ownEndpoint, type HostPaths, type HostSpec } from "@triarch/host-files";
+import type { VirtualIpPeer } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { ApiWatch } from "./api-watch.ts";
 import { PeerWatch } from "./peer-watch.ts";

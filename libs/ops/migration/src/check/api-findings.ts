@@ -21,6 +21,7 @@ import {
   objectAt,
   StatusError,
   textAt,
+  withRaisedWorkLimits,
 } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { metadataOf, type SourceObject } from "../source-object.ts";
@@ -104,7 +105,9 @@ function droppedPaths(before: JsonValue | undefined, after: JsonValue | undefine
 
 function errorsOf(validate: () => readonly FieldError[]): readonly string[] {
   try {
-    return validateBounded(validate).map((error) => fieldErrorText(error).slice(0, errorLengthMax));
+    return withRaisedWorkLimits(() => validateBounded(validate)).map((error) =>
+      fieldErrorText(error).slice(0, errorLengthMax),
+    );
   } catch (error) {
     if (error instanceof StatusError) return [`this: ${error.message}`];
     throw error;

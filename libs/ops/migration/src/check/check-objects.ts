@@ -1,7 +1,7 @@
 // Says for each workload and add-on what a move makes of it. Any other object gets a finding only if there is something
 // to say about it.
 import { type JsonObject, kubernetesVersion, type Node, typed } from "@triarch/apimachinery";
-import type { Settings } from "@triarch/host-plan";
+import type { Settings } from "@triarch/plans";
 import type { SourceObject } from "../source-object.ts";
 import { addOnRemarks, removalRemarks } from "./add-on-findings.ts";
 import { apiRemarks, newPodRemarks } from "./api-findings.ts";

@@ -10,7 +10,7 @@ import {
   typed,
   wantedLbPool,
 } from "@triarch/apimachinery";
-import { setting, type Settings } from "@triarch/host-plan";
+import { setting, type Settings } from "@triarch/plans";
 import { ignoredAnnotationNotices } from "@triarch/reconcile";
 import { metadataOf, type SourceObject } from "../source-object.ts";
 import { needsChange, type Remark, unchanged } from "./findings.ts";

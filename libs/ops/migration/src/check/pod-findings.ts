@@ -8,7 +8,7 @@ import {
   typed,
   unsupportedFields,
 } from "@triarch/apimachinery";
-import type { Settings } from "@triarch/host-plan";
+import type { Settings } from "@triarch/plans";
 import { selectsNode } from "@triarch/scheduling";
 import { isK3s } from "../configuration/cluster-sources.ts";
 import { metadataOf } from "../source-object.ts";

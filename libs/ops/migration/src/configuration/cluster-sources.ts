@@ -1,6 +1,6 @@
 // What a cluster's own objects say about its configuration.
 import { type ConfigMap, type Node, type Pod, type ServiceCIDR, typed } from "@triarch/apimachinery";
-import { flagsByName } from "@triarch/host-plan";
+import { flagsByName } from "@triarch/plans";
 import type { Inventory } from "../check/inventory.ts";
 import { thirdPartyNetworks } from "../check/network-findings.ts";
 import { labelOf, metadataOf, type SourceObject } from "../source-object.ts";

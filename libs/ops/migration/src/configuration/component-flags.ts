@@ -1,6 +1,6 @@
 // The flags of Kubernetes' components, which k3s and kubeadm both pass on. The edge has triarch's own programs validate
 // those that become `kubelet-arg`, `scheduler-arg` and `controller-manager-arg`.
-import { flagsByName, isList, type SettingName, settingNames, settingTable } from "@triarch/host-plan";
+import { flagsByName, isListSetting, type SettingName, settingNames, settingTable } from "@triarch/plans";
 import { isUnenforceable } from "./old-behaviour.ts";
 import { itemsOf, noEquivalent, note, type Outcome, set, shownKey, unenforceable } from "./outcomes.ts";
 
@@ -99,5 +99,5 @@ function settingOf(program: Program, flag: string): SettingName | undefined {
 export function valuesOf(name: SettingName, value: string): readonly string[] {
   if (settingTable[name].type === "ip") return itemsOf([value]).slice(0, 1);
   if (name === "name") return [value.toLowerCase()];
-  return isList(name) && name !== "oidc-required-claim" ? itemsOf([value]) : [value];
+  return isListSetting(name) && name !== "oidc-required-claim" ? itemsOf([value]) : [value];
 }

@@ -1,5 +1,5 @@
 // Every flag of k3s, and what becomes of it. docs/reference/k3s-flags.md is generated from this table.
-import { flagsByName, type SettingName } from "@triarch/host-plan";
+import { flagsByName, type SettingName } from "@triarch/plans";
 import { componentOutcomes, metricsAdvice, type Program, valuesOf } from "./component-flags.ts";
 import { isOff, type K3sFlags } from "./k3s-config.ts";
 import { defaultOutcomes, defaultRanges } from "./old-behaviour.ts";

@@ -1,5 +1,6 @@
 // kubeadm's configuration, v1beta3 or v1beta4, with those of its kubelet and its kube-proxy.
 import {
+  componentPorts,
   isList,
   isObject,
   type JsonObject,
@@ -10,7 +11,7 @@ import {
   objectAt,
   textAt,
 } from "@triarch/apimachinery";
-import type { SettingName } from "@triarch/host-plan";
+import type { SettingName } from "@triarch/plans";
 import { componentOutcomes, gatesAdvice, metricsAdvice, type Program, proxyModeAdvice } from "./component-flags.ts";
 import { InvalidConfigurationError } from "./k3s-config.ts";
 import { defaultOutcomes, defaultRanges } from "./old-behaviour.ts";
@@ -147,7 +148,7 @@ function kubeletFields(serviceRanges: readonly string[]): Fields {
     ["staticPodPath", staticPodPath],
     // triarch finds systemd-resolved by itself.
     ["resolvConf", to("resolv-conf", "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf")],
-    ["port", to("kubelet-port", "10250")],
+    ["port", to("kubelet-port", String(componentPorts.kubelet))],
     ["featureGates", lacking(gatesAdvice)],
     ...unneeded("authentication.x509 cgroupDriver clusterDomain containerRuntimeEndpoint logging serverTLSBootstrap"),
   ]);

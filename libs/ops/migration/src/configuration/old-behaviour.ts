@@ -1,7 +1,7 @@
 // What k3s and kubeadm set, read or enforce, and what becomes of it. The check translates by this table, the restore
 // enforces its restrictions, and the table in docs/reference/moves.md is generated from it.
 // Sources: k3s's pkg/daemons/control and pkg/daemons/agent; kubeadm's phases/controlplane and componentconfigs.
-import type { SettingName } from "@triarch/host-plan";
+import type { SettingName } from "@triarch/plans";
 import { type Outcome, set } from "./outcomes.ts";
 
 export type Distribution = "k3s" | "kubeadm";

@@ -1,5 +1,5 @@
 // What becomes of one key of the old configuration. Only a setting carries the key's value, so no text can have a secret.
-import { isList, type SettingName, settingNames, type Settings } from "@triarch/host-plan";
+import { isListSetting, type SettingName, settingNames, type Settings } from "@triarch/plans";
 
 /** `key` is the name in the old configuration. */
 export type Outcome =
@@ -30,7 +30,7 @@ export function settingsOf(outcomes: readonly Outcome[]): Settings {
       const values = (byName.get(name) ?? []).map(({ value }) => value);
       // The last of several equal flags decides, so it keeps its place.
       const distinct = values.filter((value, index) => values.lastIndexOf(value) === index);
-      return values.length === 0 ? [] : [[name, isList(name) ? distinct : values.at(-1)]];
+      return values.length === 0 ? [] : [[name, isListSetting(name) ? distinct : values.at(-1)]];
     }),
   );
 }

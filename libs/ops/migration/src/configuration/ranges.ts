@@ -1,6 +1,6 @@
 // What follows from the Service range and the cluster's domain.
 import { formatIp, parseIpRange } from "@triarch/apimachinery";
-import { settingTable } from "@triarch/host-plan";
+import { settingTable } from "@triarch/plans";
 import { noEquivalent, type Outcome, set } from "./outcomes.ts";
 
 /** Pods get one name server, which is the tenth address of the first Service range. */

@@ -1,6 +1,6 @@
 // Decides which settings a restore must give the moved cluster, so that it denies what the old one denied.
 import { admissionChoiceProblem } from "@triarch/apimachinery";
-import { isFileSetting, setting, type SettingName, settingList, type Settings } from "@triarch/host-plan";
+import { isFileSetting, setting, type SettingName, settingList, type Settings } from "@triarch/plans";
 import { restrictingSettings } from "./old-behaviour.ts";
 import { type Outcome, settingsOf } from "./outcomes.ts";
 

@@ -2,6 +2,7 @@
 import {
   childOf,
   deepCopy,
+  expectsFilesAnnotation,
   type JsonObject,
   type MutableObject,
   objectAt,
@@ -92,14 +93,16 @@ const releaseDevices: Adaptation = ({ group, kind, object }, next) => {
 /** Its directory belongs to the old cluster too, and a missing one must not be replaced by an empty one. */
 const protectVolume: Adaptation = (source, next) => {
   if (!isCore(source, "PersistentVolume")) return undefined;
-  const { spec: { hostPath, local, claimRef } = {} } = typed<PersistentVolume>(source.object);
+  const { spec: { hostPath, local, claimRef, volumeMode } = {} } = typed<PersistentVolume>(source.object);
   if ((hostPath ?? local) === undefined) return undefined;
   const spec = childOf(next, "spec");
   spec["persistentVolumeReclaimPolicy"] = "Retain";
   // One that no claim has used has no data to lose.
   if (hostPath !== undefined && claimRef !== undefined)
     childOf(spec, "hostPath")["type"] = (hostPath.type || "Directory").replace(/OrCreate$/, "");
-  return "is retained when its claim is deleted, and is mounted only where its path exists";
+  if (claimRef !== undefined && volumeMode !== "Block")
+    childOf(childOf(next, "metadata"), "annotations")[expectsFilesAnnotation] = "true";
+  return "is retained when its claim is deleted, and is mounted only where its files are";
 };
 
 /** triarch leaves a Service alone that has another implementation's address. */

@@ -1,13 +1,12 @@
 // The settings of a copy. Pure.
-import { settingList, settingNames, type Settings } from "@triarch/host-plan";
-import { settingsInCopy } from "./classification.ts";
+import { settingList, settingNames, settingTable, type Settings } from "@triarch/plans";
 
 export function settingsOfCopy(original: Settings): {
   readonly settings: Settings;
   readonly leftOut: readonly string[];
 } {
   const given = settingNames.filter((name) => name in original);
-  const copied = given.filter((name) => settingsInCopy[name] === "copied");
+  const copied = given.filter((name) => settingTable[name].inCopy);
   return {
     settings: Object.fromEntries(copied.map((name) => [name, original[name]])),
     leftOut: given

@@ -1,14 +1,14 @@
 // The Kubernetes objects of a snapshot, or of the running cluster.
 import { join } from "node:path";
-import { openAdminAccess, openCluster } from "@triarch/access/internal";
+import { openAdminAccess, openCluster } from "@triarch/cluster-api";
 import { customResources, resources, type ResourceInfo } from "@triarch/api";
 import type { JsonObject } from "@triarch/apimachinery";
-import { largeTemporaryDirectory } from "@triarch/backup-io";
+import { largeTemporaryDirectory } from "@triarch/backups";
 import { assertDefined } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
-import { liveRows, type LiveRow } from "@triarch/etcd-server/internal";
-import { inspectDataDirectory, readKeyring } from "@triarch/host-files/internal";
-import { withSecretsKeys } from "@triarch/host-plan";
+import { liveRows, type LiveRow } from "@triarch/etcd-server";
+import { inspectDataDirectory, readKeyring } from "@triarch/host-files";
+import { withSecretsKeys } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 import type { Abortable, WithPlatform } from "@triarch/platform";
 import { bundledKeyring, encryptionConfiguration, withKeyring } from "../source/bundle.ts";
@@ -25,6 +25,8 @@ export interface ObjectSourceOptions extends SourceOptions {
 
 export interface ObjectRow extends LiveRow {
   readonly resource: KeyResource;
+  /** It is encrypted at rest, and no keys were given. */
+  readonly lacksKeys: boolean;
   /** The object, or the reason why it cannot be served. */
   readonly decode: () => JsonObject | string;
 }
@@ -86,7 +88,12 @@ export async function openObjects(
         signal?.throwIfAborted();
         const resource = resourceOfKey(row.key);
         if (resource !== undefined && select(row.key, resource))
-          yield { ...row, resource, decode: () => decoder.tryDecode(resource, row.key, row.value) };
+          yield {
+            ...row,
+            resource,
+            lacksKeys: decoder.lacksKeys(row.value),
+            decode: () => decoder.tryDecode(resource, row.key, row.value),
+          };
       }
     },
     decode: (key, value) => decoder.tryDecode(assertDefined(resourceOfKey(key), "the API serves the key"), key, value),

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { writeChunks, type WriteLimits } from "@triarch/backup-io";
+import { writeChunks, type WriteLimits } from "@triarch/backups";
 import { planSnapshot } from "@triarch/bbolt";
 import { isCode, messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
@@ -58,7 +58,8 @@ function requireWhole(database: DatabaseSync, location: string): void {
 }
 
 function isFullDisk(error: unknown): boolean {
-  return messageOf(error).includes("disk is full");
+  const sqliteFull = 13;
+  return (Object(error) as { readonly errcode?: unknown }).errcode === sqliteFull;
 }
 
 function torn(location: string, why: string): OperationError {

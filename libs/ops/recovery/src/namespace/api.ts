@@ -1,7 +1,7 @@
 // The requests of a namespace restore, on untyped objects whose int64 fields stay exact.
 import { isObject, listAt, parseExactJson, textAt, type JsonObject } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import type { KubeClient } from "@triarch/client/internal";
+import type { KubeClient } from "@triarch/client";
 import { OperationError } from "@triarch/reporting";
 import type { SavedObject } from "./plan.ts";
 import { metadataField } from "../rows/stored-objects.ts";

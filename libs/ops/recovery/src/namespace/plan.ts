@@ -11,7 +11,7 @@ import {
   type JsonObject,
   type MutableObject,
 } from "@triarch/apimachinery";
-import { bootstrapSecretType, hostRecordType } from "@triarch/auth/internal";
+import { bootstrapSecretType, hostRecordType } from "@triarch/auth";
 import { metadataField, qualifiedName, type KeyResource } from "../rows/stored-objects.ts";
 
 export interface SavedObject {

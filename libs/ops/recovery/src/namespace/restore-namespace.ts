@@ -1,6 +1,6 @@
 // Recreates the missing objects of one namespace through the API, so validation and admission apply, and compares the
 // result with the backup. Objects that existed before are left as they are, which makes the command safe to repeat.
-import { openCluster } from "@triarch/access/internal";
+import { openCluster } from "@triarch/cluster-api";
 import type { JsonObject } from "@triarch/apimachinery";
 import { OperationError } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";

@@ -1,8 +1,8 @@
 // Finds the present state of the cluster, and what a restore must therefore change in the snapshot's rows.
 import { snapshotStatus } from "@triarch/bbolt";
-import type { DirectoryOf } from "@triarch/host-files/internal";
-import type { Keyring } from "@triarch/host-plan";
-import { mergeLedgers, readLedger } from "@triarch/pki/internal";
+import type { DirectoryOf } from "@triarch/host-files";
+import type { Keyring } from "@triarch/plans";
+import { mergeLedgers, readLedger } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { bundledLedger, encryptionConfiguration, readManifest } from "../source/bundle.ts";
 import { withdrawDirectoryRequests } from "../rows/directory-requests.ts";

@@ -9,8 +9,8 @@ import {
   isHostRemoved,
   revokedRecord,
   type HostRecord,
-} from "@triarch/auth/internal";
-import type { LedgerEntry } from "@triarch/pki/internal";
+} from "@triarch/auth";
+import type { LedgerEntry } from "@triarch/pki";
 import type { EditableRows, RowEditor } from "../rows/row-edits.ts";
 import { metadataField } from "../rows/stored-objects.ts";
 

@@ -2,9 +2,9 @@
 // state of the cluster that can still be found: in the store that is replaced, or at the end of the archive.
 import { backupKeyPrefix, policyStateOf, type PolicyState } from "@triarch/backups";
 import type { EncryptionConfiguration } from "@triarch/encryption";
-import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server/internal";
+import { liveRows, salvageMember, type LiveRow, type SalvagedMember } from "@triarch/etcd-server";
 import type { Holders } from "@triarch/failover";
-import { readKeyring, type DirectoryOf } from "@triarch/host-files/internal";
+import { readKeyring, type DirectoryOf } from "@triarch/host-files";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { encryptionConfiguration } from "../source/bundle.ts";

@@ -1,7 +1,7 @@
 // The steps that recover and repair share.
-import type { AdminAccess } from "@triarch/access/internal";
-import type { RowReview } from "@triarch/etcd-server/internal";
-import type { DirectoryOf } from "@triarch/host-files/internal";
+import type { AdminAccess } from "@triarch/cluster-api";
+import type { RowReview } from "@triarch/etcd-server";
+import type { DirectoryOf } from "@triarch/host-files";
 import { OperationError, type Progress } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { forgetHolders } from "../present/forget-holders.ts";

@@ -1,11 +1,11 @@
 // Rebuilds a cluster that has lost its quorum from the most recent survivor.
 import { join } from "node:path";
-import { openAdminAccess } from "@triarch/access/internal";
-import { salvageMember } from "@triarch/etcd-server/internal";
-import { requireDataDirectory } from "@triarch/host-files/internal";
+import { openAdminAccess } from "@triarch/cluster-api";
+import { salvageMember } from "@triarch/etcd-server";
+import { requireDataDirectory } from "@triarch/host-files";
 import { OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { SupervisorClient } from "@triarch/supervisor";
 import { downloadSnapshot } from "../stores/live-members.ts";
 import { deploymentOf } from "../stores/deployment.ts";
 import {

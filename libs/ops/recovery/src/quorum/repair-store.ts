@@ -1,8 +1,8 @@
 // Rebuilds the damaged store of a cluster that has one voter.
 import { join } from "node:path";
-import { openAdminAccess } from "@triarch/access/internal";
-import { salvageMember, type StoreMember } from "@triarch/etcd-server/internal";
-import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files/internal";
+import { openAdminAccess } from "@triarch/cluster-api";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server";
+import { requireDataDirectory, type DirectoryOf } from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { deploymentOf, type Deployment } from "../stores/deployment.ts";

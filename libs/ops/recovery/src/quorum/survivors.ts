@@ -1,8 +1,8 @@
 // Compares what is left of each member after the quorum is lost.
-import type { AdminAccess } from "@triarch/access/internal";
-import { salvageMember, type StoreMember } from "@triarch/etcd-server/internal";
-import type { DirectoryOf } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import type { AdminAccess } from "@triarch/cluster-api";
+import { salvageMember, type StoreMember } from "@triarch/etcd-server";
+import type { DirectoryOf } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
 import { messageOf, renderTable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { deploymentOf } from "../stores/deployment.ts";
@@ -63,7 +63,7 @@ export async function surveyMembers(
       if ("members" in state) servers = withStoreMembers(servers, state.members);
     }
   }
-  // A master of 0.2.0 that restarted on a wiped disk has an empty store.
+  // An empty store is no survivor. 0.2.0 created one when it restarted on a wiped disk.
   const states = found.map((state) =>
     "revision" in state && state.revision <= 1 ? { name: state.name, reason: "its store is empty" } : state,
   );

@@ -6,8 +6,8 @@ import { utf8Text } from "@triarch/base";
 import type { BboltReader } from "@triarch/bbolt";
 import type { EncryptionConfiguration } from "@triarch/encryption";
 import { KeyValue } from "@triarch/etcd-proto";
-import { liveRows } from "@triarch/etcd-server/internal";
-import { type Settings, settingList, settingNames } from "@triarch/host-plan";
+import { liveRows } from "@triarch/etcd-server";
+import { type Settings, settingList, settingNames } from "@triarch/plans";
 import {
   describeMove,
   Inventory,

@@ -2,7 +2,8 @@
 import { createPrivateKey, createPublicKey } from "node:crypto";
 import { join } from "node:path";
 import { decodeText } from "@triarch/base";
-import { encodeLedger, isMatchingPair } from "@triarch/pki/internal";
+import { readUserFile } from "@triarch/config-file";
+import { encodeLedger, isMatchingPair } from "@triarch/pki";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { revokedComponents } from "./old-certificates.ts";
@@ -34,7 +35,7 @@ export async function importPki(platform: Platform, folder: string): Promise<Rea
 async function readCredentials(platform: Platform, folder: string): Promise<ReadonlyMap<string, string>> {
   const has = (name: string): boolean => platform.files.existsSync(join(folder, name));
   const read = async (name: string): Promise<string> =>
-    `${decodeText(await platform.files.readFile(join(folder, name))).trim()}\n`;
+    `${decodeText(await readUserFile(join(folder, name), { platform })).trim()}\n`;
   const readKey = async (name: string): Promise<string> =>
     createPrivateKey(await read(name))
       .export({ type: "pkcs8", format: "pem" })

@@ -3,14 +3,8 @@
 // history, whichever point each of them read, and a machine that comes late or never costs no quorum.
 import { canonicalAddress } from "@triarch/apimachinery";
 import { assert } from "@triarch/base";
-import {
-  noMemberState,
-  ownEndpoint,
-  type BundleManifest,
-  type DirectoryOf,
-  type HostSpec,
-} from "@triarch/host-files/internal";
-import { addressOf } from "@triarch/host-plan";
+import { noMemberState, ownEndpoint, type BundleManifest, type DirectoryOf, type HostSpec } from "@triarch/host-files";
+import { addressOf } from "@triarch/plans";
 import { OperationError, usageError } from "@triarch/reporting";
 import type { Target } from "../stores/target.ts";
 

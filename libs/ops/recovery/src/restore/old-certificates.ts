@@ -1,8 +1,8 @@
 // Ends the certificates of the machines that a cluster has moved from. Those of its users stay valid.
 import { join } from "node:path";
-import { isComponent } from "@triarch/auth/internal";
-import type { Settings } from "@triarch/host-plan";
-import { certificateInfo, isIssuedBy, type LedgerEntry, ledgerEntryOf, splitCertificates } from "@triarch/pki/internal";
+import { isComponent } from "@triarch/auth";
+import type { Settings } from "@triarch/plans";
+import { certificateInfo, isIssuedBy, type LedgerEntry, ledgerEntryOf, splitCertificates } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 
 /** New certificates are backdated by five minutes, and the servers' clocks may differ. */

@@ -1,5 +1,5 @@
 // Translates the configuration that a cluster of k3s or kubeadm records in its objects, for the check and the restore.
-import { ConfigFileError, parseYaml } from "@triarch/config-file/internal";
+import { ConfigFileError, parseYaml } from "@triarch/config-file";
 import {
   InvalidConfigurationError,
   type Inventory,

@@ -1,6 +1,6 @@
 // A moved cluster denies what the old one denied, or it is not restored.
-import { mergeSettings, parseSettings } from "@triarch/host-files/internal";
-import { settingNames, type Settings } from "@triarch/host-plan";
+import { mergeSettings, parseSettings } from "@triarch/host-files";
+import { settingNames, type Settings } from "@triarch/plans";
 import { clusterOutcomes, type Inventory, keptRestrictions, type OperatorChoices } from "@triarch/migration";
 import { printable, usageError } from "@triarch/reporting";
 import { translationOfCluster } from "./old-configuration.ts";

@@ -3,11 +3,11 @@ import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { objectAt, listAt, isObject, textAt, canonicalAddress } from "@triarch/apimachinery";
 import { utf8Text } from "@triarch/base";
-import type { Attachments } from "@triarch/backup-io";
-import { findLivingServer } from "@triarch/enrollment";
-import type { DirectoryOf, OriginalCluster } from "@triarch/host-files/internal";
-import { hostPort, setting, type Settings } from "@triarch/host-plan";
-import { readOptionalFile, splitCertificates } from "@triarch/pki/internal";
+import type { Attachments } from "@triarch/backups";
+import { findLivingServer } from "@triarch/cluster-api";
+import type { DirectoryOf, OriginalCluster } from "@triarch/host-files";
+import { hostPort, setting, type Settings } from "@triarch/plans";
+import { readOptionalFile, splitCertificates } from "@triarch/pki";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { OperationError } from "@triarch/reporting";
 import { accessIn, accessPrefixes, serverAddresses } from "../present/keep-access.ts";
@@ -34,7 +34,7 @@ export class SnapshotServers implements RowEditor {
     const objects = (prefix: string) => [...rows.objects(prefix)].map(([, object]) => object);
     const statuses = objects(keys.hosts).map((host) => objectAt(host, "status"));
     const settings = objects(keys.clusters).map((cluster) => objectAt(objectAt(cluster, "spec") ?? {}, "settings"));
-    // The masters of a local cluster report no installed version, and are reached only on their own machine.
+    // The servers of a local cluster report no installed version, and are reached only on their own machine.
     const servers = statuses.filter(
       (status) => textAt(status, "role") === "server" && textAt(status, "installedVersion") !== "",
     );

@@ -8,7 +8,7 @@ import {
   publicKeyPin,
   renewCa,
   splitCertificates,
-} from "@triarch/pki/internal";
+} from "@triarch/pki";
 
 /**
  * The first certificate of a CA's file, and those after it that lead to no other CA.

@@ -1,8 +1,8 @@
 // Whether a server that is rebuilt from a backup runs pods. The settings in a backup are those of the server that wrote
 // it, which need not be the one that is rebuilt.
 import type { BboltReader } from "@triarch/bbolt";
-import { liveRows } from "@triarch/etcd-server/internal";
-import type { Settings } from "@triarch/host-plan";
+import { liveRows } from "@triarch/etcd-server";
+import type { Settings } from "@triarch/plans";
 
 const nodePrefix = "/registry/minions/";
 const hostPrefix = "/registry/triarch.dev/hosts/";

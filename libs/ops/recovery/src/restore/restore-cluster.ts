@@ -1,7 +1,7 @@
 // `triarch snapshot restore` of a whole cluster, in place or into an empty directory.
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { openAdminAccess } from "@triarch/access/internal";
+import { openAdminAccess } from "@triarch/cluster-api";
 import { guardNamespace, rosterName } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import {
@@ -13,8 +13,8 @@ import {
   type ClusterSpec,
   type DirectoryOf,
   type Runtime,
-} from "@triarch/host-files/internal";
-import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { firstIncarnation, setting, type ServerEndpoint, type Settings } from "@triarch/plans";
 import { bytesText, isCode, OperationError, printable, usageError, type Progress } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { bundledSettings, encryptionConfiguration, readManifest } from "../source/bundle.ts";
@@ -28,7 +28,7 @@ import { installStores, stageStores } from "../stores/install.ts";
 import { joiningTarget, requireSharedKeys, serverToJoin, type FirstServerOptions } from "./joining-server.ts";
 import { memberWithQuorum } from "../stores/live-members.ts";
 import { withoutOldComponents } from "./old-certificates.ts";
-import { nodeNameWarning, type NewNodes } from "./old-node-names.ts";
+import { nodeNameWarning, requireOldNodeName, type NewNodes } from "./old-node-names.ts";
 import { originalCluster, requireOriginalStopped, SnapshotServers } from "./original-cluster.ts";
 import { presentEditors } from "../present/editors.ts";
 import { readOldStore, type OldStore } from "../present/present-state.ts";
@@ -130,7 +130,10 @@ export async function restoreCluster(
         );
   const choices = { given: { ...current, ...options.configuredSettings }, dropped: options.dropRestriction ?? [] };
   const move = await planForeignMove(snapshot.reader, encryption, choices, { signal });
-  if (move !== undefined) files.set(moveReportFile, moveReport(move));
+  if (move !== undefined) {
+    requireOldNodeName(move.changes, nodesOf(target), directory.kind !== "empty" || given.name !== undefined);
+    files.set(moveReportFile, moveReport(move));
+  }
   const workers = workersFor(platform, snapshot.source.sizeBytes);
   await using review = new ContentReview(platform, {
     encryption,
@@ -302,8 +305,11 @@ function targetOf(
   );
 }
 
-function wantsLocalCluster({ kind }: Directory, { masters, workers, basePort }: ClusterRestoreOptions): boolean {
-  return kind === "local" || (masters ?? workers ?? basePort) !== undefined;
+function wantsLocalCluster(
+  { kind }: Directory,
+  { masters: servers, workers, basePort }: ClusterRestoreOptions,
+): boolean {
+  return kind === "local" || (servers ?? workers ?? basePort) !== undefined;
 }
 
 function serverName(platform: Platform, directory: Directory, { name }: ClusterRestoreOptions): string {
@@ -321,8 +327,13 @@ function localSpec(
     ? { masters: old.masters.length, workers: old.workers.length, runtime: old.runtime, basePort: old.balancedPort }
     : (bundle?.local ??
       ({ masters: 3, workers: 2, runtime: hasContainers ? "docker" : "hollow", basePort: 6443 } as const));
-  const { masters = base.masters, workers = base.workers, runtime = base.runtime, basePort = base.basePort } = options;
-  const shape = { masters, workers, runtime, basePort };
+  const {
+    masters: servers = base.masters,
+    workers = base.workers,
+    runtime = base.runtime,
+    basePort = base.basePort,
+  } = options;
+  const shape = { masters: servers, workers, runtime, basePort };
   if (old === undefined || options.copy === true) return newClusterSpec(shape, { platform });
   return isDeepStrictEqual(shape, base) ? old : { ...newClusterSpec(shape, { platform }), clusterId: old.clusterId };
 }

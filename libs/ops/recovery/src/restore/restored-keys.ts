@@ -2,14 +2,9 @@
 // replaced since, and it loses no key of Secrets and no revocation.
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import type { Attachments } from "@triarch/backup-io";
-import {
-  keyringName,
-  readKeyring,
-  rootCredentials,
-  secretsKeysIn,
-  type DirectoryOf,
-} from "@triarch/host-files/internal";
+import type { Attachments } from "@triarch/backups";
+import { readUserFile } from "@triarch/config-file";
+import { keyringName, readKeyring, rootCredentials, secretsKeysIn, type DirectoryOf } from "@triarch/host-files";
 import {
   emptyKeyring,
   isEmptyKeyring,
@@ -17,8 +12,8 @@ import {
   withSecretsKeys,
   type Keyring,
   type SecretsKeys,
-} from "@triarch/host-plan";
-import { encodeLedger, readLedger } from "@triarch/pki/internal";
+} from "@triarch/plans";
+import { encodeLedger, readLedger } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, readManifest } from "../source/bundle.ts";
 import { earlierTokenKeysFile, importPki, oldComponentsFile } from "./import-pki.ts";
@@ -59,7 +54,7 @@ export async function restoredKeys(
   const bundled = bundledKeyring(attachments);
   const isSameCluster = directory.kind !== "empty" && directory.spec.clusterId === manifest?.clusterId;
   const base = manifest === undefined || (isSameCluster && present.serial > bundled.serial) ? present : bundled;
-  const exported = flag === undefined ? undefined : secretsKeysIn(await platform.files.readFile(flag, "utf8"));
+  const exported = flag === undefined ? undefined : secretsKeysIn(String(await readUserFile(flag, { platform })));
   const imported = pkiDir === undefined ? undefined : await readKeyring(pkiDir, { platform });
 
   const sources = [

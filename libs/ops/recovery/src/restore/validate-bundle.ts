@@ -1,10 +1,10 @@
 // Validates everything that a bundle carries beside its snapshot, as a server does when it loads those files.
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { verificationKeys } from "@triarch/auth/internal";
-import type { Attachments } from "@triarch/backup-io";
+import { verificationKeys } from "@triarch/auth";
+import type { Attachments } from "@triarch/backups";
 import { decodeText, utf8Text } from "@triarch/base";
 import { parseEncryptionConfiguration } from "@triarch/encryption";
-import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/host-files/internal";
+import { caNames, fileSettings, mergeSettings, parseSettings, type BundleManifest } from "@triarch/host-files";
 import {
   isFileSetting,
   settingList,
@@ -12,9 +12,9 @@ import {
   settingTable,
   type SettingName,
   type Settings,
-} from "@triarch/host-plan";
+} from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
-import { isMatchingPair, splitCertificates } from "@triarch/pki/internal";
+import { isMatchingPair, splitCertificates } from "@triarch/pki";
 import { attachment, bundledKeyring, bundledLedger, readManifest } from "../source/bundle.ts";
 
 export interface BundleChecks {
@@ -58,8 +58,8 @@ function validateManifest({ settings, local }: BundleManifest): void {
   const parsed: Settings = parseSettings(values, { names: settingNames, prefix: "settings.", folder: "/" });
   mergeSettings(undefined, parsed);
   if (local === undefined) return;
-  const { masters, workers, basePort, runtime } = Object(local) as NonNullable<BundleManifest["local"]>;
-  const hasCounts = [masters, workers, basePort].every(Number.isSafeInteger) && masters > 0 && workers >= 0;
+  const { masters: servers, workers, basePort, runtime } = Object(local) as NonNullable<BundleManifest["local"]>;
+  const hasCounts = [servers, workers, basePort].every(Number.isSafeInteger) && servers > 0 && workers >= 0;
   if (!hasCounts || basePort < 1 || basePort > 65_535 || settingTable.runtime.choices?.includes(runtime) !== true)
     throw new Error("local does not describe a local cluster");
 }

@@ -2,7 +2,7 @@
 import { exactJson, type JsonObject } from "@triarch/apimachinery";
 import { assertDefined, utf8 } from "@triarch/base";
 import { BlockingSeeds, transformerFor, type EncryptionConfiguration } from "@triarch/encryption";
-import type { RowReview } from "@triarch/etcd-server/internal";
+import type { RowReview } from "@triarch/etcd-server";
 import { resourceOfKey, RowDecoder } from "./stored-objects.ts";
 
 export interface RowEditor {

@@ -88,6 +88,11 @@ export class RowDecoder {
     }
   }
 
+  /** Whether the row is encrypted at rest, and no keys were given. */
+  lacksKeys(stored: Uint8Array): boolean {
+    return this.#configuration === undefined && encryptionOf(stored) !== undefined;
+  }
+
   #decrypt(resource: KeyResource, key: string, stored: Uint8Array): Uint8Array {
     if (this.#configuration === undefined) {
       const used = encryptionOf(stored);

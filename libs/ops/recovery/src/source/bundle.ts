@@ -1,7 +1,8 @@
 // Reads and writes the files that a bundle carries beside its snapshot.
 import { join } from "node:path";
-import { readBundle, type Attachments } from "@triarch/backup-io";
+import { readBundle, type Attachments } from "@triarch/backups";
 import { decodeText, utf8Text } from "@triarch/base";
+import { readUserFile } from "@triarch/config-file";
 import { combineConfigurations, parseEncryptionConfiguration, type EncryptionConfiguration } from "@triarch/encryption";
 import {
   describeBundle,
@@ -12,10 +13,10 @@ import {
   secretsKeysText,
   type BundleManifest,
   type DirectoryOf,
-} from "@triarch/host-files/internal";
-import { emptyKeyring, isList, settingList, type Keyring, type Settings } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { emptyKeyring, isListSetting, settingList, type Keyring, type Settings } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
-import { decodeLedger, type LedgerEntry } from "@triarch/pki/internal";
+import { decodeLedger, type LedgerEntry } from "@triarch/pki";
 import type { Platform, WithPlatform } from "@triarch/platform";
 
 /** Reads the credentials and the configuration that do not depend on this machine. */
@@ -64,7 +65,7 @@ export function bundledSettings(attachments: Attachments, root: string, isTaken:
       files.set(`pki/${name}-${i}`, attachment(attachments, bundled));
       return join(root, `pki/${name}-${i}`);
     });
-    settings[name] = isList(name) ? installed : installed.join();
+    settings[name] = isListSetting(name) ? installed : installed.join();
   }
   return { settings, files };
 }
@@ -87,7 +88,7 @@ export async function encryptionConfiguration(
       ? parseEncryptionConfiguration(bundled, "the bundle")
       : file === undefined
         ? undefined
-        : parseEncryptionConfiguration(await platform.files.readFile(file), file);
+        : parseEncryptionConfiguration(await readUserFile(file, { platform }), file);
   return withKeyring(own, keyring);
 }
 

@@ -2,19 +2,21 @@
 // CAs and settings, with every key of Secrets and every revocation that any of them has.
 import {
   ArchiveReader,
-  historyOfSeries,
-  sealingKeyName,
+  type Attachments,
   type ChangeSource,
+  cipherOf,
+  historyOfSeries,
   type PolicyState,
+  protectionOf,
   type RecoveryContent,
   type RecoveryFile,
+  sealingKeyName,
 } from "@triarch/backups";
-import { cipherOf, protectionOf, type Attachments } from "@triarch/backup-io";
 import { utf8 } from "@triarch/base";
-import { keyringName } from "@triarch/host-files/internal";
-import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/host-plan";
+import { keyringName } from "@triarch/host-files";
+import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
-import { encodeLedger, mergeLedgers } from "@triarch/pki/internal";
+import { encodeLedger, mergeLedgers } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { bundledKeyring, bundledLedger, readManifest } from "./bundle.ts";
 

@@ -1,6 +1,6 @@
 // The --s3-* flags.
 import { resolve } from "node:path";
-import type { S3Location } from "@triarch/backup-io";
+import type { S3Location } from "@triarch/backups";
 import { OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
 
@@ -19,7 +19,7 @@ export function s3Location(
   { platform, kept = {} }: WithPlatform & { readonly kept?: Partial<S3Location> | undefined },
 ): S3Location {
   const { s3Endpoint, s3Region, s3CredentialsFile, s3CaFile, s3Addressing } = options;
-  // The environment is resolved here, because the masters that follow a schedule have a different one.
+  // The environment is resolved here, because the servers that follow a schedule have a different one.
   const env = kept.url === undefined ? platform.process.env : {};
   const path = (given: string | undefined, old: string | undefined): string | undefined =>
     given === undefined ? old : given && resolve(given);

@@ -8,9 +8,9 @@ import {
   unpackSnapshot,
   type UnpackedSnapshot,
   type UnpackOptions,
-} from "@triarch/backup-io";
+} from "@triarch/backups";
 import { BboltError, hasTrailer, openBbolt, verifyTrailer, type BboltReader, type ByteSource } from "@triarch/bbolt";
-import { openSnapshotSource, quotaBytesDefault, unsealFile } from "@triarch/etcd-server/internal";
+import { openSnapshotSource, quotaBytesDefault } from "@triarch/etcd-server";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";
@@ -46,8 +46,7 @@ export async function openSnapshotFile(
     await platform.files.mkdir(parent, { recursive: true, mode: 0o700 });
     const scratchDir = cleanup.use(await platform.files.mkdtempDisposable(join(parent, "triarch-snapshot-"))).path;
     const sizeBytesMax = Number(options.quotaBackendBytes) || quotaBytesDefault;
-    const unseal = (file: string, keyFile: string | undefined) => unsealFile(file, keyFile, { platform });
-    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile, unseal };
+    const unpacking = { ...context, scratchDir, sizeBytesMax, keyFile: options.keyFile };
     const layers = await unpackSnapshot(
       isS3Url(location) ? await download(platform, location, options, unpacking) : location,
       unpacking,
@@ -58,7 +57,7 @@ export async function openSnapshotFile(
       ? await snapshotOfKine(platform, layers.file, { ...unpacking, location, note, acceptsShortLog })
       : layers.file;
     const unpacked = { ...layers, file };
-    const source = cleanup.adopt(await openSnapshotSource(unpacked.file, { platform }), (opened) => opened.close());
+    const source = cleanup.adopt(await openSnapshotSource(platform, unpacked.file), (opened) => opened.close());
     if (options.skipHashCheck !== true) await verifyChecksum(location, source);
     const reader = await openBbolt(source);
     const resources = cleanup.move();

@@ -2,25 +2,27 @@
 import { basename, dirname, join } from "node:path";
 import {
   ArchiveError,
+  BackupError,
   basesFor,
   bucketArchive,
   Catalog,
   catalogOfCluster,
   catalogOfHistory,
+  type ChangeSource,
   chooseHistory,
   clusterOfSeries,
   directoryArchive,
+  type HistoryChoice,
   historyOfSeries,
+  isS3Url,
+  largeTemporaryDirectory,
   parseSnapshotName,
   PointWriter,
-  readChanges,
-  type ChangeSource,
-  type HistoryChoice,
   type ReachedPoint,
+  readChanges,
   type RestoreTarget,
   type Snapshot,
 } from "@triarch/backups";
-import { BackupError, isS3Url, largeTemporaryDirectory } from "@triarch/backup-io";
 import { durationText, hasFailed, messageOf, OperationError, usageError } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { fullDiskFailure } from "./full-disk.ts";

@@ -1,7 +1,7 @@
 // What differs, for a recovery, between the directory of a local cluster and that of an installed server.
-import { serversOf } from "@triarch/access/internal";
-import { ownEndpoint, type DirectoryOf } from "@triarch/host-files/internal";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import { serversOf } from "@triarch/cluster-api";
+import { ownEndpoint, type DirectoryOf } from "@triarch/host-files";
+import type { ServerEndpoint } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 import { localTarget, serverTarget, type Target } from "./target.ts";
 

@@ -1,16 +1,16 @@
 // Builds new stores beside the old ones, then switches to them in one crash-safe step.
-import { commitReplacement, keptFolders } from "@triarch/backup-io";
+import { commitReplacement, keptFolders } from "@triarch/backups";
 import { confinedPath } from "@triarch/base";
 import {
   copyDatabase,
   memberDataDir,
-  restoreIntoDataDir,
-  type RestoreOptions,
+  restoreMember,
+  type RestoreMemberOptions,
   type RestoreResult,
-} from "@triarch/etcd-server/internal";
-import { writeStoreTag } from "@triarch/host-files/internal";
-import type { Settings } from "@triarch/host-plan";
-import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki/internal";
+} from "@triarch/etcd-server";
+import { writeStoreTag } from "@triarch/host-files";
+import type { Settings } from "@triarch/plans";
+import { ensurePrivateDirectory, writePrivateFile } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { fullDiskFailure } from "../source/full-disk.ts";
 import type { Target } from "./target.ts";
@@ -28,21 +28,18 @@ export async function stageStores(
   platform: Platform,
   { root, staged }: Workspace,
   { members, clusterToken, stores }: Target,
-  options: Pick<RestoreOptions, "file" | "review" | "onProgress">,
+  options: Pick<RestoreMemberOptions, "file" | "review" | "onProgress">,
 ): Promise<RestoreResult> {
   const [dataDir = staged, ...others] = stores.map((store) => confinedPath(staged, store, { allowRoot: true }));
   try {
-    const result = await restoreIntoDataDir(
-      {
-        ...options,
-        dataDir,
-        members,
-        clusterToken,
-        skipHashCheck: true,
-        continueAtRevision: platform.clock.nowMs() * revisionsPerMs,
-      },
-      { platform },
-    );
+    const result = await restoreMember(platform, {
+      ...options,
+      dataDir,
+      members,
+      clusterToken,
+      skipHashCheck: true,
+      continueAtRevision: platform.clock.nowMs() * revisionsPerMs,
+    });
     for (const other of others) {
       await ensurePrivateDirectory(memberDataDir(other).root, { platform });
       await copyDatabase({ from: memberDataDir(dataDir).database, to: memberDataDir(other).database }, { platform });

@@ -1,10 +1,10 @@
 // The running members of a cluster, through their etcd ports.
-import type { ClusterConnection } from "@triarch/access/internal";
-import { writeChunks, type WriteLimits } from "@triarch/backup-io";
+import type { ClusterConnection } from "@triarch/cluster-api";
+import { writeChunks, type WriteLimits } from "@triarch/backups";
 import { utf8 } from "@triarch/base";
-import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc/internal";
+import { connectEtcd, type EtcdClient } from "@triarch/etcd-grpc";
 import type { StatusResponse } from "@triarch/etcd-proto";
-import type { ServerEndpoint } from "@triarch/host-plan";
+import type { ServerEndpoint } from "@triarch/plans";
 import { OperationError } from "@triarch/reporting";
 
 export interface LiveMember extends ServerEndpoint {

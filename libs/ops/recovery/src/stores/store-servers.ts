@@ -1,6 +1,6 @@
 // A host's list of servers is a cache, which lags behind a join or a removal. The store's own membership decides.
-import type { StoreMember } from "@triarch/etcd-server/internal";
-import { addressOf, hostPort, type ServerEndpoint } from "@triarch/host-plan";
+import type { StoreMember } from "@triarch/etcd-server";
+import { addressOf, hostPort, type ServerEndpoint } from "@triarch/plans";
 
 /** A member publishes its name at its first start; until then, only its peer URL identifies it. */
 export function isServerOf(server: ServerEndpoint, { name, peerUrls }: StoreMember): boolean {

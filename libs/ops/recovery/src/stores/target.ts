@@ -1,7 +1,7 @@
 // The members that a restore creates. They get new member and cluster ids, which fences out every old member; the
 // names, ports and container labels stay.
 import { assertDefined } from "@triarch/base";
-import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server/internal";
+import { clusterIdOf, memberIdOf, memberIdText, type InitialMember } from "@triarch/etcd-server";
 import {
   asFirstServer,
   idsOf,
@@ -11,10 +11,10 @@ import {
   withNewIncarnation,
   type ClusterSpec,
   type HostSpec,
-  type MasterSpec,
+  type ServerSpec,
   type OriginalCluster,
-} from "@triarch/host-files/internal";
-import { storeOwner } from "@triarch/host-plan";
+} from "@triarch/host-files";
+import { storeOwner } from "@triarch/plans";
 import type { Platform } from "@triarch/platform";
 
 export interface Target {
@@ -28,25 +28,25 @@ export interface Target {
   readonly startCommand: string;
 }
 
-/** All masters of a local cluster. */
+/** All servers of a local cluster. */
 export function localTarget(platform: Platform, old: ClusterSpec): Target {
   const clusterToken = platform.random.uuid();
-  const idOf = (master: MasterSpec): bigint => memberIdOf([peerUrlOf(master)], clusterToken);
-  const masters = old.masters.map((master) => {
-    const memberId = memberIdText(idOf(master));
-    return { ...master, ...noMemberState, storeState: "tagged" as const, memberId, joined: undefined };
+  const idOf = (server: ServerSpec): bigint => memberIdOf([peerUrlOf(server)], clusterToken);
+  const servers = old.masters.map((server) => {
+    const memberId = memberIdText(idOf(server));
+    return { ...server, ...noMemberState, storeState: "tagged" as const, memberId, joined: undefined };
   });
-  const storeId = clusterIdOf(masters.map(idOf));
+  const storeId = clusterIdOf(servers.map(idOf));
   return {
-    members: masters.map((master) => ({ name: master.name, peerUrls: [peerUrlOf(master)], id: idOf(master) })),
+    members: servers.map((server) => ({ name: server.name, peerUrls: [peerUrlOf(server)], id: idOf(server) })),
     clusterToken,
-    stores: masters.map(({ name }) => name),
-    owners: masters.map((master) => storeOwner({ storeId: storeId.toString(16), id: idOf(master).toString(16) })),
+    stores: servers.map(({ name }) => name),
+    owners: servers.map((server) => storeOwner({ storeId: storeId.toString(16), id: idOf(server).toString(16) })),
     description: {
       file: "cluster.json",
       spec: {
         ...old,
-        masters,
+        masters: servers,
         sharedSettings: { shared: old.sharedSettings?.shared },
         storeId: memberIdText(storeId),
       },

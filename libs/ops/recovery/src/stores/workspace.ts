@@ -1,12 +1,12 @@
 // Exclusive access to a data directory for restore, recover and repair.
 import { join, relative, resolve } from "node:path";
-import { finishReplacement, replacementPaths } from "@triarch/backup-io";
-import { memberDataDir } from "@triarch/etcd-server/internal";
-import { clusterPaths, hostPaths } from "@triarch/host-files/internal";
+import { finishReplacement, replacementPaths } from "@triarch/backups";
+import { memberDataDir } from "@triarch/etcd-server";
+import { clusterPaths, hostPaths } from "@triarch/host-files";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level/internal";
-import { SupervisorClient } from "@triarch/supervisor/internal";
+import { LevelStoreError, lockLevelDirectory } from "@triarch/store-level";
+import { SupervisorClient } from "@triarch/supervisor";
 
 export interface Workspace extends AsyncDisposable {
   readonly root: string;

@@ -2,7 +2,7 @@
 import { isProtobuf } from "@triarch/api";
 import { listAt, objectAt, parseIpRange } from "@triarch/apimachinery";
 import type { EncryptionConfiguration } from "@triarch/encryption";
-import type { RowReview } from "@triarch/etcd-server/internal";
+import type { RowReview } from "@triarch/etcd-server";
 import { OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { RowValidator } from "./row-validator.ts";
@@ -93,7 +93,7 @@ export class ContentReview implements RowReview, AsyncDisposable {
     this.#ranges.set(serviceCidrKey, cidrs.join());
   }
 
-  /** kube-apiserver's own allocation bitmaps and endpoint leases are omitted; the masters rebuild theirs. */
+  /** kube-apiserver's own allocation bitmaps and endpoint leases are omitted; the servers rebuild theirs. */
   #visitBookkeeping(key: string, value: Uint8Array | undefined): void {
     if (value === undefined || !isProtobuf(value)) return;
     this.#omitted.add(key);

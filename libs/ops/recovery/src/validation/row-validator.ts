@@ -10,13 +10,13 @@ const batchBytes = 256 * 1024;
 /** Of one worker. A batch that is larger by itself is decoded by the calling thread. */
 export const queuedBytesMax = 4 * 1024 * 1024;
 /** The calling thread reads and loads the rows, and cannot keep more workers busy. */
-const workersMax = 4;
+const agentsMax = 4;
 /** Less is decoded in about the time that a worker needs to start. */
 const bytesPerWorkerMin = 8 * 1024 * 1024;
 
 /** How many workers are worth starting for a snapshot of this size. One core is left to the calling thread. */
 export function workersFor(platform: Platform, sizeBytes: number, cores = platform.os.availableParallelism()): number {
-  return Math.min(cores - 1, workersMax, Math.floor(sizeBytes / bytesPerWorkerMin));
+  return Math.min(cores - 1, agentsMax, Math.floor(sizeBytes / bytesPerWorkerMin));
 }
 
 export class RowValidator implements AsyncDisposable {

@@ -1,4 +1,4 @@
-import { createRegistry, Gauge, type Registry } from "@triarch/telemetry/internal";
+import { createRegistry, Gauge, type Registry } from "@triarch/telemetry";
 import type { Supervisor, SupervisorGauge } from "./supervisor.ts";
 
 /** The supervisor's metrics, computed at each scrape. */

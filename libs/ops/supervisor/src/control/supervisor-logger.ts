@@ -9,7 +9,7 @@ import {
   sentenceLogger,
   type Logger,
   type LogLevel,
-} from "@triarch/telemetry/internal";
+} from "@triarch/telemetry";
 
 const component = "supervisor";
 

@@ -2,10 +2,10 @@
 // commands find the processes of a supervisor that was killed.
 import type { Server } from "node:http";
 import { assert } from "@triarch/base";
-import { ensurePrivateDirectory } from "@triarch/pki/internal";
+import { ensurePrivateDirectory } from "@triarch/pki";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
+import { type Logger } from "@triarch/telemetry";
 import type { LastingProcess } from "../lasting/lasting-process.ts";
 import { SupervisedProcess, type ManagedProcess } from "../processes/child-process.ts";
 import { rotateLog } from "../processes/log-rotation.ts";
@@ -22,22 +22,23 @@ import { serveControlSocket } from "./control-socket.ts";
 
 const logCheckIntervalMs = 5_000;
 
-export type SupervisorOptions = LoggerOrSay & {
+export interface SupervisorOptions {
+  readonly logger: Logger;
   readonly paths: SupervisorPaths;
   readonly logSizeBytesMax: () => number;
   /** Why a process must not start or restart now. */
   readonly obstacle?: (spec: ProcessSpec) => string | undefined;
   /** A run of a leader election candidate has exited, and not because of the shutdown. */
   readonly candidateExited?: (spec: ProcessSpec, lease: LeaseCandidate) => void;
-  /** Wraps the graceful stop of a master, for work that must come before it. */
-  readonly aroundMasterStop?: ((stop: () => Promise<void>) => Promise<void>) | undefined;
+  /** Wraps the graceful stop of a server, for work that must come before it. */
+  readonly aroundServerStop?: ((stop: () => Promise<void>) => Promise<void>) | undefined;
   /** Runs the process of its name. At the shutdown, `end` stops it or leaves it running. */
   readonly lasting?: { readonly process: LastingProcess; readonly end: () => Promise<void> } | undefined;
   /** Further requests of the control socket, by the first segment of their path. */
   readonly requests?: Readonly<Record<string, (body: unknown) => Promise<unknown>>>;
   /** Further gauges for /metrics. */
   readonly gauges?: readonly SupervisorGauge[];
-};
+}
 
 export interface SupervisorGauge {
   readonly name: string;
@@ -59,7 +60,7 @@ export class Supervisor {
   constructor(options: SupervisorOptions, { platform }: WithPlatform) {
     this.#platform = platform;
     this.options = options;
-    this.#logger = loggerOf(options);
+    this.#logger = options.logger;
     options.lasting?.process.onChange(() => this.#writeState());
   }
 
@@ -102,7 +103,7 @@ export class Supervisor {
       return void lasting.run(spec);
     }
     assert(!this.processes.has(spec.name), `process ${spec.name} is added once`);
-    const { paths, obstacle, candidateExited, aroundMasterStop } = this.options;
+    const { paths, obstacle, candidateExited, aroundServerStop } = this.options;
     const child = new SupervisedProcess(
       spec,
       paths,
@@ -110,7 +111,7 @@ export class Supervisor {
         logger: this.#logger,
         changed: () => this.#writeState(),
         obstacle: () => obstacle?.(spec),
-        aroundStop: (stop) => (spec.group === "master" ? aroundMasterStop?.(stop) : undefined),
+        aroundStop: (stop) => (spec.group === "apiserver" ? aroundServerStop?.(stop) : undefined),
         candidateExited: (lease) => {
           if (!this.signal.aborted) candidateExited?.(spec, lease);
         },
@@ -127,7 +128,7 @@ export class Supervisor {
     this.processes.delete(name);
   }
 
-  /** Stops workers, then control components, then masters. */
+  /** Stops workers, then control components, then servers. */
   async stop(reason: string): Promise<void> {
     if (this.signal.aborted) return this.stopped;
     this.#stopping.abort();
@@ -178,7 +179,7 @@ export class Supervisor {
       this.#platform.files.writeFileSync(`${file}.new`, JSON.stringify(state), { mode: 0o600 });
       this.#platform.files.renameSync(`${file}.new`, file);
     } catch (error) {
-      // The supervisor must survive a full disk: it restarts the master when space returns.
+      // The supervisor must survive a full disk: it restarts the server when space returns.
       this.#logger.error({ file, error }, `cannot write ${file}: ${messageOf(error)}`);
     }
   }

@@ -2,7 +2,7 @@
 // connections by source port, and future ones by a cgroup into which the process is moved.
 import { mkdir, open, readFile, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { runCommand } from "@triarch/machine/internal";
+import { readCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import type { NetworkFault } from "./fault.ts";
 
@@ -12,7 +12,7 @@ export async function dropPackets(pid: number, fault: NetworkFault, undo: AsyncD
   if (fault.remotePorts.length > 0) {
     const outbound = `OUTPUT -p tcp -m multiport --dports ${[...new Set(fault.remotePorts)].join(",")}`;
     matches.push(`${outbound} -m cgroup --path ${JSON.stringify(await moveToOwnCgroup(pid, undo))}`);
-    const sockets = await runCommand("nsenter", [...enter, "ss", "-Htnp"], { platform: systemPlatform });
+    const sockets = await readCommand("nsenter", [...enter, "ss", "-tnp"], { platform: systemPlatform });
     for (const line of sockets.split("\n").filter((socket) => socket.includes(`pid=${pid},`))) {
       const [, local, remote] = /:(\d+)\s+\S+:(\d+)\s/.exec(line) ?? [];
       if (fault.remotePorts.includes(Number(remote))) matches.push(`OUTPUT -p tcp --sport ${local} --dport ${remote}`);

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { watchdogsOf } from "@triarch/machine/internal";
+import { watchdogsOf } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import { supervisorPaths } from "../processes/process-spec.ts";

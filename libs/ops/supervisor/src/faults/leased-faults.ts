@@ -1,7 +1,7 @@
 // The receiving end of remote faults. Each fault is a lease: unless the drill renews it, it is healed.
 import { randomUUID } from "node:crypto";
 import type { Timer, Timers } from "@triarch/base";
-import { loggerOf, type Logger, type Say } from "@triarch/telemetry/internal";
+import { type Logger } from "@triarch/telemetry";
 import { HttpFailure } from "../control/http-json.ts";
 import type { ActiveFault, FaultRequest } from "./fault.ts";
 
@@ -15,12 +15,12 @@ export type FaultCall =
   | ({ readonly action: "inject" } & FaultRequest)
   | { readonly action: "renew" | "heal"; readonly id: string };
 
-/** `log` is the released form of `logger`. */
-export type LeasedFaultsOptions = ({ readonly logger: Logger } | { readonly log: Say }) & {
+export interface LeasedFaultsOptions {
+  readonly logger: Logger;
   readonly describe: () => Promise<unknown>;
   readonly inject: (request: FaultRequest) => Promise<ActiveFault>;
   readonly timers: Pick<Timers, "after">;
-};
+}
 
 export class LeasedFaults {
   readonly #options: LeasedFaultsOptions;
@@ -29,7 +29,7 @@ export class LeasedFaults {
 
   constructor(options: LeasedFaultsOptions) {
     this.#options = options;
-    this.#logger = "logger" in options ? options.logger : loggerOf({ say: options.log });
+    this.#logger = options.logger;
   }
 
   /** The caller has authorized the request. */

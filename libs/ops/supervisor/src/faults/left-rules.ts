@@ -1,6 +1,6 @@
 // A fault's holder removes its packet filters. systemd kills it together with a supervisor that has crashed, and the host would
 // then stay cut off until it reboots.
-import { runCommand } from "@triarch/machine/internal";
+import { readCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { filterTools } from "./server-loss.ts";
 import { unplugChain } from "./unplug.ts";
@@ -11,7 +11,7 @@ export async function removeLeftRules(): Promise<boolean> {
   for (const tool of await filterTools()) {
     for (const table of ["filter", "mangle"]) {
       const commands = removalOf(
-        await runCommand(tool.replace("restore", "save"), ["-t", table], { platform: systemPlatform }),
+        await readCommand(tool.replace("restore", "save"), ["-t", table], { platform: systemPlatform }),
       );
       if (commands.length === 0) continue;
       await runCommand(tool, ["--noflush", "-w"], {

@@ -3,7 +3,7 @@
 // goes down loses its routes.
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { hasCommand, runCommand, watchdogsOf } from "@triarch/machine/internal";
+import { hasCommand, runCommand, watchdogsOf } from "@triarch/machine";
 import { isCode } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import type { SupervisorClient } from "../control/supervisor-client.ts";

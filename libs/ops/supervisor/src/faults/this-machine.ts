@@ -1,9 +1,9 @@
 // What a drill needs to know about one machine, and the machine's handler for remote faults.
 import { systemTimers } from "@triarch/base";
-import { hasCommand, tryCommand } from "@triarch/machine/internal";
+import { hasCommand, tryCommand } from "@triarch/machine";
 import { OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { loggerOf, type Logger, type Say } from "@triarch/telemetry/internal";
+import { type Logger } from "@triarch/telemetry";
 import { SupervisorClient } from "../control/supervisor-client.ts";
 import type { SupervisorPaths } from "../processes/process-spec.ts";
 import { faketimeLibrary } from "./clock-skew.ts";
@@ -37,11 +37,11 @@ export async function machineState(paths: SupervisorPaths): Promise<MachineState
   };
 }
 
-export function remoteFaultHandler(paths: SupervisorPaths, logger: Logger | Say): LeasedFaults {
+export function remoteFaultHandler(paths: SupervisorPaths, logger: Logger): LeasedFaults {
   return new LeasedFaults({
     describe: () => machineState(paths),
     inject: (request) => injectFault(paths.root, request),
-    logger: typeof logger === "function" ? loggerOf({ say: logger }) : logger,
+    logger,
     timers: systemTimers,
   });
 }

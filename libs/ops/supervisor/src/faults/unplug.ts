@@ -1,6 +1,6 @@
 // The loss of a machine's link. Its own pods still reach each other, as they would behind an unplugged cable.
 import { setTimeout as delay } from "node:timers/promises";
-import { hostNames, runCommand } from "@triarch/machine/internal";
+import { hostNames, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
 import { pinNetworkNamespace } from "./drop-packets.ts";
 import { serverLossNoticeMs, type UnplugFault } from "./fault.ts";

@@ -1,10 +1,10 @@
 // Makes exactly one run of a lasting process exist: it adopts one that matches, and replaces any other. A replacement uses
 // SIGKILL, because SIGTERM would tell the process that it has no successor.
 import { hash } from "node:crypto";
-import { disarmWatchdog, watchdogsOf } from "@triarch/machine/internal";
+import { disarmWatchdog, watchdogsOf } from "@triarch/machine";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { launch } from "../processes/launch.ts";
 import type { ProcessSpec, SupervisorPaths } from "../processes/process-spec.ts";
 import { runningProcess, type RunningProcess } from "../processes/running-process.ts";

@@ -2,7 +2,7 @@
 import { assertDefined, backoffDelayMs, serialQueue } from "@triarch/base";
 import { messageOf } from "@triarch/reporting";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import { livenessSocketVariable, type Logger } from "@triarch/telemetry/internal";
+import { livenessSocketVariable, type Logger } from "@triarch/telemetry";
 import type { ManagedProcess } from "../processes/child-process.ts";
 import { HangDetector } from "../processes/hang-detector.ts";
 import { probeLiveness } from "../processes/liveness-probe.ts";

@@ -1,6 +1,6 @@
 // run/lasting.json tells the next supervisor, and commands, where the lasting process runs. Only a stop removes it.
 import { join } from "node:path";
-import { bootIdOf } from "@triarch/machine/internal";
+import { bootIdOf } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { SupervisorPaths } from "../processes/process-spec.ts";
 import type { RunningProcess } from "../processes/running-process.ts";

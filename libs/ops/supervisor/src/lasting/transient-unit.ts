@@ -1,7 +1,7 @@
 // A systemd unit that exists only while it runs. The command of such a unit cannot change, so it runs a script: after a new
 // script and SIGKILL, systemd completes a replacement even if the supervisor dies in the middle of it.
 import { join } from "node:path";
-import { hostNames, runCommand } from "@triarch/machine/internal";
+import { hostNames, readCommand, runCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ProcessSpec } from "../processes/process-spec.ts";
 
@@ -35,7 +35,10 @@ export class TransientUnit {
 
   /** Between two runs, it exists and has no pid. */
   async observe(): Promise<{ readonly exists: boolean; readonly pid: number | undefined }> {
-    const output = await this.#run("systemctl", "show", "--property=ActiveState,MainPID,Job", this.#name);
+    const output = await readCommand("systemctl", ["show", "--property=ActiveState,MainPID,Job", this.#name], {
+      timeoutMs: commandTimeoutMs,
+      platform: this.#platform,
+    });
     return {
       exists: !/^ActiveState=(inactive|failed)$/m.test(output) || /^Job=[1-9]/m.test(output),
       pid: Number(/^MainPID=(\d+)$/m.exec(output)?.[1]) || undefined,

@@ -1,7 +1,7 @@
 // Runs one supervised process, writes its output to its log, and restarts it with back-off when it exits or hangs.
 import { backoffDelayMs } from "@triarch/base";
 import type { Platform, PlatformTimer, WithPlatform } from "@triarch/platform";
-import { livenessSocketVariable, loggerOf, type Logger, type LoggerOrSay } from "@triarch/telemetry/internal";
+import { livenessSocketVariable, type Logger } from "@triarch/telemetry";
 import { HangDetector } from "./hang-detector.ts";
 import { launch, type Run } from "./launch.ts";
 import { probeLiveness } from "./liveness-probe.ts";
@@ -20,7 +20,8 @@ const stableMs = 20_000;
 /** A process that has not exited this long after SIGTERM is killed. */
 export const stopTimeoutMs = 15_000;
 
-export type ProcessHooks = LoggerOrSay & {
+export interface ProcessHooks {
+  readonly logger: Logger;
   changed(): void;
   /** Why it must not start now. The start is tried again later, as after an exit. */
   obstacle?(): string | undefined;
@@ -28,7 +29,7 @@ export type ProcessHooks = LoggerOrSay & {
   candidateExited?(lease: LeaseCandidate): void;
   /** Calls `stop`, which ends a run gracefully. */
   aroundStop?(stop: () => Promise<void>): Promise<void> | undefined;
-};
+}
 
 /** What a supervisor needs of each of its processes. */
 export type ManagedProcess = Pick<SupervisedProcess, keyof SupervisedProcess>;
@@ -56,7 +57,7 @@ export class SupervisedProcess {
     this.logFile = paths.log(spec.name);
     this.#socketPath = socketPath(platform, paths, spec.name);
     this.#hooks = hooks;
-    this.#logger = loggerOf(hooks);
+    this.#logger = hooks.logger;
   }
 
   /** It is not restarted when it exits. */

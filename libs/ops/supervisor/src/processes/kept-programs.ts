@@ -4,7 +4,7 @@ import { constants } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bootIdOf } from "@triarch/machine/internal";
+import { bootIdOf } from "@triarch/machine";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import type { SupervisorPaths } from "./process-spec.ts";
 import { installationFolder, startProgramsFrom } from "./programs.ts";
@@ -52,6 +52,6 @@ async function copyBundle({ files }: Platform, { bundle, copy }: Record<"bundle"
       : files.copyFile(join(bundle, name), join(copy, name), constants.COPYFILE_FICLONE);
   await Promise.all((await files.readdir(bundle)).map(keep));
   await files.writeFile(join(copy, "package.json"), JSON.stringify({ type: "module" }));
-  // The one dependency that is not bundled. A master loads it when it starts.
+  // The one dependency that is not bundled. A server loads it when it starts.
   await files.symlink(dirname(createRequire(import.meta.url).resolve("level")), join(copy, "node_modules/level"));
 }

@@ -29,7 +29,7 @@ export interface ProcessSpec {
   readonly command: readonly [string, ...string[]];
   readonly env?: Readonly<Record<string, string>>;
   /** The processes of one group stop together, and groups stop in the order of `stopOrder`. */
-  readonly group: "master" | "control" | "node";
+  readonly group: "apiserver" | "control" | "node";
   /** The Lease that the supervisor releases if this process exits while holding it. */
   readonly lease?: LeaseCandidate;
   /** Runs as a thread of the supervisor, which saves the memory of a Node process. */
@@ -38,7 +38,7 @@ export interface ProcessSpec {
   readonly extraStopMs?: number;
 }
 
-export const stopOrder: readonly ProcessSpec["group"][] = ["node", "control", "master"];
+export const stopOrder: readonly ProcessSpec["group"][] = ["node", "control", "apiserver"];
 
 export interface ProcessStatus {
   readonly name: string;

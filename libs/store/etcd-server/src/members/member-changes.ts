@@ -1,6 +1,6 @@
 import { utf8, utf8Text } from "@triarch/base";
 import { decodeConfChange, type ConfChange, type ConfChangeSingle, type ConfState, type Entry } from "@triarch/raft";
-import type { BucketRow } from "@triarch/store-level/internal";
+import type { BucketRow } from "@triarch/store-level";
 import type { StoreMember } from "../store-client.ts";
 import { memberRow, removedRow, type Membership } from "./membership.ts";
 

@@ -12,7 +12,7 @@ import {
   type MemberUpdateRequest,
 } from "@triarch/etcd-proto";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { callLeader } from "../server/call-leader.ts";
 import type { Consensus } from "../server/consensus.ts";
 import { EtcdServerError } from "../server/errors.ts";

@@ -2,7 +2,7 @@
 import type { Clock } from "@triarch/base";
 import type { Pause } from "@triarch/mvcc";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { MemberDatabase } from "../server/database.ts";
 import type { Flusher } from "../server/flusher.ts";
 import type { StateMachine } from "../server/state-machine.ts";

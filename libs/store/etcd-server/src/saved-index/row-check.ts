@@ -2,7 +2,7 @@
 // background, and so finds what that start would have found: rows whose checksum is wrong, and rows that are gone.
 import { decodeRevisionKey, type IndexedRows } from "@triarch/mvcc";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import { LevelStoreError, type LevelSnapshot, type LevelStore } from "@triarch/store-level/internal";
+import { LevelStoreError, type LevelSnapshot, type LevelStore } from "@triarch/store-level";
 import type { BackgroundWork } from "../server/background-work.ts";
 
 const delayMsMin = 10_000;

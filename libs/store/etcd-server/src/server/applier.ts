@@ -9,12 +9,12 @@ import {
   type LeaseGrantRequest,
   type RequestOp,
   type TxnRequest,
-  type Value,
   type ClusterMemberAttrSetRequest,
 } from "@triarch/etcd-proto";
 import type { Lessor } from "@triarch/lease";
 import { encodeRevisionKey, slicedMap, type Applied, type MvccStore, type Row, type WriteSteps } from "@triarch/mvcc";
-import { metaKeys, type BucketRow } from "@triarch/store-level/internal";
+import { metaKeys, type BucketRow } from "@triarch/store-level";
+import type { Value } from "@triarch/protobuf";
 import type { ReplicatedAuth } from "../auth/replicated-auth.ts";
 import { memberRow, type Membership } from "../members/membership.ts";
 import { alarmKey, type Alarms } from "./alarms.ts";

@@ -3,6 +3,7 @@
 // Another writer can take a released piece before the store does. So each release waits longer than the one before,
 // and the last pieces serve only a member that is starting. A writer that never stops cannot use up the ballast at once,
 // and a member whose disk is still full after the writer was stopped has the space to start and to delete.
+import { backoffDelayMs } from "@triarch/base";
 import type { DiskSpace } from "./disk-health.ts";
 
 export const ballastPieces = 8;
@@ -31,7 +32,8 @@ export function planBallast(state: BallastState): "release" | "take" | "keep" {
     const hasRoom = freeBytes >= (2 * ballastPieces + 1) * pieceBytes;
     return missingPieces > 0 && hasRoom && !isStarting ? "take" : "keep";
   }
-  const pauseMs = missingPieces === 0 ? 0 : Math.min(pauseMsMax, firstPauseMs * 2 ** (missingPieces - 1));
+  const pauseMs =
+    missingPieces === 0 ? 0 : backoffDelayMs(missingPieces - 1, { firstMs: firstPauseMs, maxMs: pauseMsMax });
   return heldPieces > (isStarting ? 0 : piecesKeptForStart) && unchangedMs >= pauseMs ? "release" : "keep";
 }
 

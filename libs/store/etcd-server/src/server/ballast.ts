@@ -4,9 +4,9 @@
 // Nothing is written to take the space, and no file's length changes, so neither a reader nor a copy notices it.
 import { constants } from "node:fs";
 import { join } from "node:path";
-import type { Clock } from "@triarch/base";
+import { ignoreMissing, type Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { MemberOptions } from "../start-store.ts";
 import { pieceBytesOf, planBallast, usableBytes, type BallastState } from "./ballast-plan.ts";
 import { memberDataDir, type MemberDataDir } from "./data-dir.ts";
@@ -128,7 +128,7 @@ class Ballast {
       const { size, blocks } = await this.#platform.files.stat(path);
       if (blocks * statBlockBytes - size < logAheadBytes / 2) await this.#allocate(path, 0, size + logAheadBytes);
     } catch (error) {
-      ignoreMissing(error as NodeJS.ErrnoException);
+      ignoreMissing(error);
     }
   }
 
@@ -145,8 +145,4 @@ class Ballast {
   async #list(folder: string): Promise<string[]> {
     return ((await this.#platform.files.readdir(folder).catch(ignoreMissing)) ?? []).sort();
   }
-}
-
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }

@@ -1,4 +1,4 @@
-import { bulkBatchBytes, type BucketRow, type LevelStore } from "@triarch/store-level/internal";
+import { bulkBatchBytes, type BucketRow, type LevelStore } from "@triarch/store-level";
 
 /** Fills a new database in batches. The caller produces the next batch while the previous one is written and synced. */
 export class BulkWriter {

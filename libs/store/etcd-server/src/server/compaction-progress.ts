@@ -1,6 +1,6 @@
 // Keeps periodic compaction's progress across restarts. The file is only a hint: without it, the period starts over.
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { CompactionProgress } from "./auto-compaction.ts";
 
 const formatVersion = 1;

@@ -1,5 +1,5 @@
 import { encodeRevisionKey, type MvccStore } from "@triarch/mvcc";
-import { metaKeys, type BucketRow } from "@triarch/store-level/internal";
+import { metaKeys, type BucketRow } from "@triarch/store-level";
 import { pause } from "./pause.ts";
 
 /**

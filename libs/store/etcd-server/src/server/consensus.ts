@@ -1,4 +1,4 @@
-import type { RaftNode } from "@triarch/raft-node/internal";
+import type { RaftNode } from "@triarch/raft-node";
 
 /** The part of the Raft node that the server uses. */
 export type Consensus = Pick<

@@ -1,7 +1,7 @@
 import type { Clock } from "@triarch/base";
 import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/etcd-proto";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { memberIdText } from "../members/member-ids.ts";
 import type { ReplicatedState } from "./applier.ts";
 import type { Consensus } from "./consensus.ts";

@@ -2,7 +2,7 @@
 // - a leader with a full or slow disk transfers leadership to a voter whose disk is healthy;
 // - writes without a reserve are rejected only if the voters with free space do not form a quorum (a single member, or a shared disk).
 import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { memberIdText } from "../members/member-ids.ts";
 import type { Consensus } from "./consensus.ts";
 import { diskFullPrefix, diskSlowPrefix, type DiskHealth, type DiskSpace } from "./disk-health.ts";

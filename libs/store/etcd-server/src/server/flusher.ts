@@ -1,7 +1,7 @@
 import { assert } from "@triarch/base";
 import type { Timers } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { BucketRow } from "@triarch/store-level/internal";
+import type { BucketRow } from "@triarch/store-level";
 
 /** The state machine's position. It is written in the same atomic batch as the rows applied up to it. */
 export interface AppliedPosition {

@@ -5,7 +5,7 @@
  * does, and every watcher relists.
  */
 import { ExchangeMarkResponse, HistoryMark } from "@triarch/etcd-proto";
-import { haveDiverged, type TermSpan } from "@triarch/raft-node/internal";
+import { haveDiverged, type TermSpan } from "@triarch/raft-node";
 import type { ServerParts } from "./served-requests.ts";
 
 /** Far above the writes after a mark, and far below a restore's bump, which has to pass skipped revisions too. */

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "@triarch/base";
 import type { InternalRaftRequestInit } from "@triarch/etcd-proto";
 import { MvccError } from "@triarch/mvcc";
 import type { Platform, PlatformTimer } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { IndexSaver } from "../saved-index/index-saver.ts";
 import type { AppliedWaiter } from "./applied-waiter.ts";
 import type { ReplicatedState } from "./applier.ts";

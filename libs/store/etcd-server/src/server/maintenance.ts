@@ -1,7 +1,7 @@
 import { crc32c, utf8 } from "@triarch/base";
 import { AlarmType, type ResponseHeader, type StatusResponse } from "@triarch/etcd-proto";
-import { buckets } from "@triarch/store-level/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { buckets } from "@triarch/store-level";
+import type { Logger } from "@triarch/telemetry";
 import type { StoreStatus } from "../store-client.ts";
 import { memberIdText } from "../members/member-ids.ts";
 import type { ReplicatedState } from "./applier.ts";

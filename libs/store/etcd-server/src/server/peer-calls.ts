@@ -18,8 +18,8 @@ import {
   MemberUpdateResponse,
   StatusRequest,
   StatusResponse,
-  type MessageType,
 } from "@triarch/etcd-proto";
+import type { MessageType } from "@triarch/protobuf";
 import type { Consensus } from "./consensus.ts";
 import { EtcdServerError, type EtcdServerFailure } from "./errors.ts";
 import { fromRaftError } from "./reads.ts";

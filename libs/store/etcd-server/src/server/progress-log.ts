@@ -1,7 +1,7 @@
 // Log lines for work whose duration grows with the store: a start, and a snapshot that is sent or received.
 import type { Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 
 const progressPeriodMs = 3_000;
 

@@ -1,6 +1,6 @@
 /** Exports the Raft driver's measurements as metrics: heartbeat delay and WAL write duration. */
-import type { RaftMeasures } from "@triarch/raft-node/internal";
-import { Histogram, type Registry } from "@triarch/telemetry/internal";
+import type { RaftMeasures } from "@triarch/raft-node";
+import { Histogram, type Registry } from "@triarch/telemetry";
 
 const heartbeatDelayBuckets = [
   0.001, 0.002, 0.005, 0.01, 0.02, 0.03, 0.05, 0.075, 0.1, 0.15, 0.2, 0.25, 0.4, 0.5, 1, 2,

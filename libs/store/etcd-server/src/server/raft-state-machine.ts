@@ -5,8 +5,8 @@ import type {
   OutgoingSnapshot,
   SnapshotMeta,
   StateMachine as RaftStateMachine,
-} from "@triarch/raft-node/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+} from "@triarch/raft-node";
+import type { Logger } from "@triarch/telemetry";
 import type { IndexSaver } from "../saved-index/index-saver.ts";
 import type { CompactionRunner } from "./compaction-runner.ts";
 import type { MemberDatabase } from "./database.ts";

@@ -1,6 +1,6 @@
 import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from "@triarch/etcd-proto";
 import type { EncodedRange, MvccStore, RangeOptions } from "@triarch/mvcc";
-import { RaftNodeError } from "@triarch/raft-node/internal";
+import { RaftNodeError } from "@triarch/raft-node";
 import type { AppliedWaiter } from "./applied-waiter.ts";
 import type { Consensus } from "./consensus.ts";
 import { EtcdServerError, type EtcdServerFailure } from "./errors.ts";

@@ -8,9 +8,9 @@
 import type { Clock, Timers } from "@triarch/base";
 import { RestoreError } from "@triarch/mvcc";
 import type { Platform } from "@triarch/platform";
-import { RaftNodeError, reseedStateMachine, type PeerTls } from "@triarch/raft-node/internal";
-import { LevelStoreError, openLevelStore } from "@triarch/store-level/internal";
-import type { Logger } from "@triarch/telemetry/internal";
+import { RaftNodeError, reseedStateMachine, type PeerTls } from "@triarch/raft-node";
+import { LevelStoreError, openLevelStore } from "@triarch/store-level";
+import type { Logger } from "@triarch/telemetry";
 import type { MemberDataDir } from "./data-dir.ts";
 import { writeMarkFile } from "./mark-file.ts";
 import { progressLog } from "./progress-log.ts";

@@ -1,5 +1,5 @@
 import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/etcd-proto";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { SpaceReserve } from "../store-client.ts";
 import type { ReplicatedState } from "./applier.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";

@@ -4,11 +4,11 @@ import { AlarmAction, AlarmType, InternalRaftRequest } from "@triarch/etcd-proto
 import { LeaseError } from "@triarch/lease";
 import { MvccError } from "@triarch/mvcc";
 import type { ConfState, Entry } from "@triarch/raft";
-import type { LogPosition } from "@triarch/raft-node/internal";
+import type { LogPosition } from "@triarch/raft-node";
 import { applyMemberChange, loggedChangeOf } from "../members/member-changes.ts";
 import { applyRequest, type ApplyResult, type ReplicatedState } from "./applier.ts";
 import type { AppliedWaiter } from "./applied-waiter.ts";
-import type { BucketRow } from "@triarch/store-level/internal";
+import type { BucketRow } from "@triarch/store-level";
 import type { AppliedPosition, Flusher } from "./flusher.ts";
 import { EtcdServerError, fromLeaseError } from "./errors.ts";
 import { pause } from "./pause.ts";

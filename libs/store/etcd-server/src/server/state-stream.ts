@@ -1,7 +1,7 @@
 import { assert } from "@triarch/base";
 import { BulkWriter } from "./bulk-writer.ts";
 import { closingAfter } from "./closing-stream.ts";
-import { buckets, type LevelSnapshot, type LevelStore } from "@triarch/store-level/internal";
+import { buckets, type LevelSnapshot, type LevelStore } from "@triarch/store-level";
 
 /**
  * The snapshot stream sent to a member that cannot catch up from the log. Each row is encoded as: bucket (one byte),

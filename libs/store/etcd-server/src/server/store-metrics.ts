@@ -1,5 +1,5 @@
 /** The store's metrics. Values are read when the registry is scraped, so they cost nothing in between. */
-import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry/internal";
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry } from "@triarch/telemetry";
 import type { DiskHealth } from "./disk-health.ts";
 import type { FlushTarget } from "./flusher.ts";
 import type { SpaceGuard } from "./space-guard.ts";

@@ -2,7 +2,7 @@
  * Validates the rows of a snapshot file. The checksum and the B+tree structure show only that the file is intact, not
  * that its rows can be served.
  */
-import { hex, utf8Text } from "@triarch/base";
+import { utf8Text } from "@triarch/base";
 import { BboltError, type BboltReader, type Row } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
 import { decodeLeaseRow } from "@triarch/lease";
@@ -88,5 +88,5 @@ function decoded<T>(key: Uint8Array, decode: () => T): T {
 }
 
 function corrupt(key: Uint8Array, what: string): BboltError {
-  return new BboltError("corrupt", `row ${hex(key.subarray(0, 32))}: ${what}`);
+  return new BboltError("corrupt", `row ${key.subarray(0, 32).toHex()}: ${what}`);
 }

@@ -4,14 +4,14 @@ import { equalBytes, utf8Text } from "@triarch/base";
 import { BboltError, openBbolt, verifyTrailer, type BboltReader } from "@triarch/bbolt";
 import { decodeRevisionKey, encodeRevisionKey, type BulkIndex } from "@triarch/mvcc";
 import type { Platform } from "@triarch/platform";
-import { metaKeys, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level/internal";
+import { metaKeys, openLevelStore, type Bucket, type BucketRow, type LevelStore } from "@triarch/store-level";
 import { Membership, memberRow, type InitialMember } from "../members/membership.ts";
 import { indexFilePath, writeIndexFile } from "../saved-index/index-file.ts";
 import { unsavedBytesMin } from "../saved-index/index-saver.ts";
 import { memberDataDir } from "../server/data-dir.ts";
 import { checkRows, type CheckedRows, type RowSink, type RowVisitor } from "./check-rows.ts";
 import { RowLoader } from "./row-loader.ts";
-import { openPlainSnapshot } from "./snapshot-source.ts";
+import { openSnapshotSource } from "./snapshot-source.ts";
 
 /** More revisions than a cluster creates between a snapshot and a failure, so no client has seen a higher one. */
 export const restoreRevisionBumpDefault = 1_000_000_000;
@@ -71,13 +71,12 @@ export interface RestoreResult {
 export async function restoreMember(
   platform: Platform,
   options: RestoreMemberOptions,
-  open = (file: string) => openPlainSnapshot(platform, file),
 ): Promise<RestoreResult> {
   const dir = memberDataDir(options.dataDir);
   if (platform.files.existsSync(dir.root)) {
     throw new Error(`${dir.root} holds a member already; move it aside or choose another data directory`);
   }
-  const source = await open(options.file);
+  const source = await openSnapshotSource(platform, options.file);
   try {
     if (options.skipHashCheck !== true) await verifyTrailer(source, createHash("sha256"));
     const reader = await openBbolt(source);

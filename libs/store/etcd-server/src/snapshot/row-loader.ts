@@ -4,7 +4,7 @@ import { fromByteString, utf8, utf8Text, type ByteString } from "@triarch/base";
 import type { Row } from "@triarch/bbolt";
 import { KeyValue } from "@triarch/etcd-proto";
 import { BulkIndex, encodeRevisionKey } from "@triarch/mvcc";
-import { buckets, type Bucket, type LevelStore } from "@triarch/store-level/internal";
+import { buckets, type Bucket, type LevelStore } from "@triarch/store-level";
 import { BulkWriter } from "../server/bulk-writer.ts";
 
 /** Buckets that are not copied to the new cluster: the old cluster's metadata, members and alarms. */

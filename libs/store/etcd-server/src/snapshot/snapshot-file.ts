@@ -3,7 +3,7 @@ import { compareBytes, utf8 } from "@triarch/base";
 import { planSnapshot, type BucketSource } from "@triarch/bbolt";
 import type { Pause } from "@triarch/mvcc";
 import type { ConfState } from "@triarch/raft";
-import { buckets, metaKeys, type Bucket, type LevelSnapshot } from "@triarch/store-level/internal";
+import { buckets, metaKeys, type Bucket, type LevelSnapshot } from "@triarch/store-level";
 import { closingAfter } from "../server/closing-stream.ts";
 import type { SnapshotFile } from "../server/etcd-server.ts";
 import { storageVersion } from "../server/limits.ts";

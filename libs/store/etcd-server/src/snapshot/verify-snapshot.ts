@@ -5,7 +5,7 @@
 import { Lessor } from "@triarch/lease";
 import { decodeRevisionKey, openMvccStore } from "@triarch/mvcc";
 import type { Platform } from "@triarch/platform";
-import { metaKeys, openLevelStore } from "@triarch/store-level/internal";
+import { metaKeys, openLevelStore } from "@triarch/store-level";
 import { indexFilePath, readIndexFile } from "../saved-index/index-file.ts";
 import { memberDataDir } from "../server/data-dir.ts";
 import { pause } from "../server/pause.ts";

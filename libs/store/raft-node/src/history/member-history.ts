@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { assertDefined, emptyBytes, parseUntrustedJson, utf8, utf8Text, type Clock } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { Entry, MemberId, RaftStorage } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { LogPosition } from "../types.ts";
 import { compareHistories, withNewRun } from "./evidence.ts";
 import type { HistorySummary, Run, Sighting, Verdict } from "./evidence.ts";

@@ -2,7 +2,7 @@
 import { assertDefined } from "@triarch/base";
 import { decodeConfChange } from "@triarch/raft";
 import type { ConfChange, ConfState, Entry, RawNode } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { MemberHistory } from "../history/member-history.ts";
 import type { LogPosition, StateMachine } from "../types.ts";
 

@@ -9,9 +9,9 @@
 import { emptyBytes } from "@triarch/base";
 import { emptyConfState, emptyHardState, MemoryStorage } from "@triarch/raft";
 import type { MemberId } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
-import { createWal, openWal, walExists } from "@triarch/wal/internal";
-import type { CatchUpBounds, Wal, WalDisk, WalReplay, WalSnapshot } from "@triarch/wal/internal";
+import type { Logger } from "@triarch/telemetry";
+import { createWal, openWal, walExists } from "@triarch/wal";
+import type { CatchUpBounds, Wal, WalDisk, WalReplay, WalSnapshot } from "@triarch/wal";
 import { RaftNodeError } from "../types.ts";
 import type { InitialMember } from "../types.ts";
 

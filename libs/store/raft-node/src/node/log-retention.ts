@@ -7,7 +7,7 @@
 import { assertDefined, emptyBytes, type Clock } from "@triarch/base";
 import { entriesSizeBytes } from "@triarch/raft";
 import type { ConfState, Entry, MemoryStorage } from "@triarch/raft";
-import type { Wal, WalSnapshot } from "@triarch/wal/internal";
+import type { Wal, WalSnapshot } from "@triarch/wal";
 import type { RaftNodeLimits } from "../types.ts";
 
 const sampleBytes = 64 * 1024;

@@ -2,7 +2,7 @@
 import type { Clock, Timers } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { ConfState, MemberId, Message, RawNode, Role } from "@triarch/raft";
-import { silentLogger, type Logger } from "@triarch/telemetry/internal";
+import { silentLogger, type Logger } from "@triarch/telemetry";
 import type { MemberHistory } from "../history/member-history.ts";
 import { defaultLimits, defaultTiming } from "../limits.ts";
 import type { TransportHandlers } from "../transport/transport.ts";

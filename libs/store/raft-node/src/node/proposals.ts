@@ -7,7 +7,7 @@
  * I2. A local proposal is passed to Raft only in the term that its proposer knew. Otherwise it is rejected.
  */
 import type { Message, RawNode } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { RaftNodeLimits } from "../types.ts";
 import { ProposalQueue } from "./proposal-queue.ts";
 

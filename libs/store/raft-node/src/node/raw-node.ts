@@ -1,6 +1,6 @@
 import { RawNode } from "@triarch/raft";
 import type { ReadOnlyOption } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { RaftNodeLimits, RaftNodeOptions, RaftTiming } from "../types.ts";
 import type { RecoveredLog } from "./log-recovery.ts";
 

@@ -10,7 +10,7 @@ import { assert, assertDefined, emptyBytes } from "@triarch/base";
 import type { Clock } from "@triarch/base";
 import { makeMessage } from "@triarch/raft";
 import type { MemberId, Message, RawNode, ReadState, Ready, SoftState } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import type { ReceivedSnapshot } from "../transport/snapshot-spool.ts";
 import type { OutgoingSnapshot, RaftMeasures, SnapshotMeta, StateMachine } from "../types.ts";
 import type { Applier } from "./applier.ts";

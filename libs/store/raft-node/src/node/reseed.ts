@@ -11,9 +11,9 @@
 import { join } from "node:path";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
-import { nodeWalDisk, openWal, walExists } from "@triarch/wal/internal";
-import type { WalReplay } from "@triarch/wal/internal";
+import type { Logger } from "@triarch/telemetry";
+import { nodeWalDisk, openWal, walExists } from "@triarch/wal";
+import type { WalReplay } from "@triarch/wal";
 import { fetchState } from "../transport/state-transfer.ts";
 import { RaftNodeError } from "../types.ts";
 import type { LogPosition, PeerTls, SnapshotMeta } from "../types.ts";

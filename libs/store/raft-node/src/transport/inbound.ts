@@ -1,25 +1,30 @@
 /** Accepts connections from peers, validates their handshake and reads from them until they close. */
 import type { AddressInfo, Server, Socket } from "node:net";
-import { assert, emptyBytes } from "@triarch/base";
-import type { Clock } from "@triarch/base";
-import { limitConnections } from "@triarch/listener/internal";
+import { assert, type Clock, emptyBytes } from "@triarch/base";
+import { limitConnections } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { decodeMessage } from "../codec/message-codec.ts";
 import { DecodeError } from "../codec/varint.ts";
 import { transportLimits } from "../limits.ts";
 import type { OutgoingSnapshot, PeerTls } from "../types.ts";
-import { frame, FrameReader, frameTypes } from "./frames.ts";
-import type { Frame } from "./frames.ts";
-import { decodeHello, encodeHelloResponse, lostLogMessage, rejectionReason } from "./handshake.ts";
+import { frame, type Frame, FrameReader, frameTypes } from "./frames.ts";
+import {
+  decodeHello,
+  encodeHelloResponse,
+  type Hello,
+  type HistoryExchange,
+  type Identity,
+  lostLogMessage,
+  rejectionReason,
+  type RemovedMembers,
+} from "./handshake.ts";
 import { negotiateVersion, supportedVersions } from "./protocol-version.ts";
-import type { Hello, HistoryExchange, Identity, RemovedMembers } from "./handshake.ts";
 import { isOverdue, overBudget, type InboundProgress } from "./inbound-progress.ts";
 import { PeerRequestHandler } from "./peer-requests.ts";
 import { RejectionLog } from "./rejection-log.ts";
-import { SnapshotSpool } from "./snapshot-spool.ts";
-import type { ReceivedSnapshot } from "./snapshot-spool.ts";
+import { type ReceivedSnapshot, SnapshotSpool } from "./snapshot-spool.ts";
 import { createPeerServer } from "./sockets.ts";
 import { serveState } from "./state-transfer.ts";
 

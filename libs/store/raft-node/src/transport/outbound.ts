@@ -10,7 +10,7 @@ import { backoffDelayMs, emptyBytes, lossAllowanceMs } from "@triarch/base";
 import type { Clock, Rng, RoundTrips } from "@triarch/base";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { MemberId } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, FrameReader, frameTypes } from "./frames.ts";

@@ -1,5 +1,5 @@
-import type { Clock } from "@triarch/base";
-import type { Logger } from "@triarch/telemetry/internal";
+import { BoundedMap, type Clock } from "@triarch/base";
+import type { Logger } from "@triarch/telemetry";
 
 /** An identical rejection is logged again only after this long, with the number of repeats in between. */
 export const rejectionRepeatMs = 60_000;
@@ -10,7 +10,7 @@ export const rejectionsMax = 256;
 export class RejectionLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #known = new Map<string, { readonly loggedMs: number; repeats: number }>();
+  readonly #known = new BoundedMap<string, { readonly loggedMs: number; repeats: number }>(rejectionsMax);
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock;
@@ -26,10 +26,7 @@ export class RejectionLog {
       return;
     }
     const repeats = known?.repeats ?? 0;
-    this.#known.delete(key);
-    const [oldest] = this.#known.keys();
-    if (this.#known.size >= rejectionsMax && oldest !== undefined) this.#known.delete(oldest);
-    this.#known.set(key, { loggedMs: now, repeats: 0 });
+    this.#known.setNewest(key, { loggedMs: now, repeats: 0 });
     this.#logger.warn(repeats === 0 ? fields : { ...fields, repeats }, text);
   }
 }

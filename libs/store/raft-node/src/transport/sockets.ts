@@ -1,7 +1,7 @@
 /** Sockets to and from peers: mutual TLS, or plain TCP where no TLS is configured. */
 import type { Server, Socket } from "node:net";
 import type { SecureContext } from "node:tls";
-import { ClientGuard, followSecureContext } from "@triarch/pki/internal";
+import { ClientGuard, followSecureContext } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import { transportLimits } from "../limits.ts";
 import type { PeerTls } from "../types.ts";

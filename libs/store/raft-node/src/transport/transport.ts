@@ -8,7 +8,7 @@ import { assert, RoundTrips } from "@triarch/base";
 import type { Clock, Rng, Timer, Timers } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { MemberId, Message } from "@triarch/raft";
-import type { Logger } from "@triarch/telemetry/internal";
+import type { Logger } from "@triarch/telemetry";
 import { transportLimits } from "../limits.ts";
 import type { OutgoingSnapshot, PeerLink, PeerTls, RaftNodeLimits } from "../types.ts";
 import { frame, frameTypes, messageFrames } from "./frames.ts";

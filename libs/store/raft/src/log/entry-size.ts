@@ -2,7 +2,7 @@
 import type { Entry } from "../types.ts";
 
 /** Counts the tag and one-byte type, the term and index with their tags, and the data with its tag and length. */
-export function entrySizeBytes(entry: Entry): number {
+function entrySizeBytes(entry: Entry): number {
   const dataLength = entry.data.length;
   const dataField = dataLength === 0 ? 0 : 1 + varintLength(dataLength) + dataLength;
   return 4 + varintLength(entry.term) + varintLength(entry.index) + dataField;

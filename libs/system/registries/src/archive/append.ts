@@ -2,15 +2,16 @@
 // cannot read, such as an unknown compression, for the runtime to accept or reject.
 import { posix } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { blockBytes, headerOffsets } from "./write.ts";
 
 interface Appender {
   /** Gets each entry, without the content of a large one. */
   visit(name: string, content: Buffer | undefined): void;
-  /** Runs only if the end of the archive is reached. */
+  /** A second archive, which goes before the end marker of the first. Runs only if that is reached. */
   entries(): AsyncIterable<Uint8Array>;
 }
 
+export const blockBytes = 512;
+const headerOffsets = { mode: 100, size: 124, type: 156, magic: 257 };
 const contentBytesMax = 4 * 2 ** 20;
 
 export async function* appended(archive: AsyncIterable<Uint8Array>, appender: Appender): AsyncGenerator<Uint8Array> {

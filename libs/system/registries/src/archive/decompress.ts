@@ -1,7 +1,7 @@
 // Recognises an archive's compression by its first bytes. Node has gzip and zstd; the others need their programs.
 import { pipeline } from "node:stream";
 import { createGunzip, createZstdDecompress } from "node:zlib";
-import { hasCommand, pipeThrough } from "@triarch/machine/internal";
+import { hasCommand, pipeThrough } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 
 const magics = { gzip: "1f8b", zstd: "28b52ffd", bzip2: "425a68", lz4: "04224d18", xz: "fd377a585a00" };

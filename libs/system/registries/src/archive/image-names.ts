@@ -21,7 +21,11 @@ export async function imageNamesIn(archive: AsyncIterable<Uint8Array>, signal: A
   try {
     for await (const entry of entries) {
       const name = posix.normalize(entry.header.name);
-      const isList = ["manifest.json", "index.json"].includes(name) && (entry.header.size ?? 0) <= listBytesMax;
+      const isList = ["manifest.json", "index.json"].includes(name);
+      if (isList && (entry.header.size ?? 0) > listBytesMax) {
+        entry.on("error", () => undefined);
+        throw new Error(`its ${name} is larger than ${listBytesMax / 2 ** 20} MiB; save fewer images into one archive`);
+      }
       if (isList) lists.set(name, await json(entry));
       else entry.on("error", () => undefined).resume();
     }

@@ -5,8 +5,8 @@ import * as z from "zod/mini";
 import { RegistryError } from "../errors.ts";
 import { resolveImage } from "../pull/manifests.ts";
 import { isDigest, parseReference } from "../pull/reference.ts";
-import { appended } from "./append.ts";
-import { blockBytes, dockerEntry, jsonEntry, pathOf } from "./write.ts";
+import { appended, blockBytes } from "./append.ts";
+import { dockerEntry, jsonEntry, pathOf, tarStream } from "./write.ts";
 
 interface Target {
   readonly format: "docker" | "oci";
@@ -45,10 +45,11 @@ export function importable(archive: AsyncIterable<Uint8Array>, target: Target): 
       if (hasDockerManifest || content === undefined) return;
       const index = indexSchema.safeParse(JSON.parse(String(content))).data;
       if (index === undefined) return;
-      yield* jsonEntry("index.json", { ...index, manifests: index.manifests.map(withFullName) });
-      if (target.format === "oci") return;
-      const images = await dockerEntries(index.manifests, documents, target);
-      if (images.length > 0) yield* jsonEntry("manifest.json", images);
+      const images = target.format === "oci" ? [] : await dockerEntries(index.manifests, documents, target);
+      yield* tarStream([
+        jsonEntry("index.json", { ...index, manifests: index.manifests.map(withFullName) }),
+        ...(images.length > 0 ? [jsonEntry("manifest.json", images)] : []),
+      ]);
     },
   });
 }

@@ -1,5 +1,7 @@
 // An image as a tar stream, whose layers are downloaded while the runtime reads it. The names come last, so an archive
 // that breaks off names nothing.
+import { pipeline } from "node:stream/promises";
+import { pack } from "tar-stream";
 import type { ResolvedImage } from "../pull/manifests.ts";
 import type { Blob, RegistrySession } from "../pull/session.ts";
 
@@ -10,28 +12,37 @@ interface ArchiveOptions {
   readonly layers: readonly Blob[];
 }
 
-export const blockBytes = 512;
-export const headerOffsets = { mode: 100, size: 124, checksum: 148, type: 156, magic: 257 };
+interface Entry {
+  readonly name: string;
+  readonly size: number;
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
 
-export async function* imageArchive(
+export function imageArchive(
   session: Pick<RegistrySession, "blob">,
   image: ResolvedImage,
   { format, names, layers }: ArchiveOptions,
 ): AsyncGenerator<Uint8Array> {
   const { manifest, config, mediaType } = image;
-  for (const layer of new Map(layers.map((blob) => [blob.digest, blob])).values())
-    yield* entry(pathOf(layer), layer.size, session.blob(layer));
-  yield* entry(pathOf(config), config.size, [config.content]);
-  if (format === "docker") {
-    yield* jsonEntry("manifest.json", [dockerEntry(image, names)]);
-  } else {
-    const descriptor = { mediaType, digest: manifest.digest, size: manifest.size };
-    const manifests = names.map((name) => ({ ...descriptor, annotations: { "io.containerd.image.name": name } }));
-    yield* entry(pathOf(manifest), manifest.size, [manifest.content]);
-    yield* jsonEntry("oci-layout", { imageLayoutVersion: "1.0.0" });
-    yield* jsonEntry("index.json", { schemaVersion: 2, manifests });
-  }
-  yield Buffer.alloc(2 * blockBytes);
+  const blobEntry = (blob: Blob, content: Entry["content"]): Entry => ({
+    name: pathOf(blob),
+    size: blob.size,
+    content,
+  });
+  const distinct = new Map(layers.map((layer) => [layer.digest, layer])).values();
+  const blobs = [
+    ...distinct.map((layer) => blobEntry(layer, session.blob(layer))),
+    blobEntry(config, [config.content]),
+  ];
+  if (format === "docker") return tarStream([...blobs, jsonEntry("manifest.json", [dockerEntry(image, names)])]);
+  const descriptor = { mediaType, digest: manifest.digest, size: manifest.size };
+  const manifests = names.map((name) => ({ ...descriptor, annotations: { "io.containerd.image.name": name } }));
+  return tarStream([
+    ...blobs,
+    blobEntry(manifest, [manifest.content]),
+    jsonEntry("oci-layout", { imageLayoutVersion: "1.0.0" }),
+    jsonEntry("index.json", { schemaVersion: 2, manifests }),
+  ]);
 }
 
 /** An element of a Docker archive's manifest.json. */
@@ -43,35 +54,19 @@ export function pathOf({ digest }: { readonly digest: string }): string {
   return `blobs/${digest.replace(":", "/")}`;
 }
 
-export function jsonEntry(name: string, value: object): AsyncGenerator<Uint8Array> {
+export function jsonEntry(name: string, value: object): Entry {
   const content = Buffer.from(JSON.stringify(value));
-  return entry(name, content.length, [content]);
+  return { name, size: content.length, content: [content] };
 }
 
-async function* entry(
-  name: string,
-  sizeBytes: number,
-  content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  yield header(name, sizeBytes);
-  yield* content;
-  if (sizeBytes % blockBytes > 0) yield Buffer.alloc(blockBytes - (sizeBytes % blockBytes));
-}
-
-/** Of a regular file in GNU's format, which writes a size from 8 GiB on in binary. */
-function header(name: string, sizeBytes: number): Buffer {
-  const block = Buffer.alloc(blockBytes);
-  block.write(name);
-  block.write("0000644", headerOffsets.mode);
-  if (sizeBytes < 8 ** 11) block.write(sizeBytes.toString(8).padStart(11, "0"), headerOffsets.size);
-  else {
-    block.writeUInt8(0x80, headerOffsets.size);
-    block.writeBigUInt64BE(BigInt(sizeBytes), headerOffsets.size + 4);
-  }
-  block.write("0", headerOffsets.type);
-  block.write("ustar  ", headerOffsets.magic);
-  block.fill(" ", headerOffsets.checksum, headerOffsets.type);
-  const checksum = block.reduce((sum, byte) => sum + byte, 0);
-  block.write(`${checksum.toString(8).padStart(6, "0")}\0`, headerOffsets.checksum);
-  return block;
+/** Reads each entry's content only as fast as the archive is read. @throws the error of a content */
+export async function* tarStream(entries: readonly Entry[]): AsyncGenerator<Uint8Array> {
+  const archive = pack();
+  const write = async (): Promise<void> => {
+    for (const { content, ...header } of entries)
+      await pipeline(content, archive.entry({ ...header, mtime: new Date(0) }));
+    archive.finalize();
+  };
+  write().catch((error: Error) => archive.destroy(error));
+  yield* archive as AsyncIterable<Uint8Array>;
 }

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { RE2JS } from "re2js";
 import * as z from "zod/mini";
 import { decodeText } from "@triarch/base";
-import { ConfigFileError, parseYaml, validate } from "@triarch/config-file/internal";
+import { ConfigFileError, parseYaml, validate } from "@triarch/config-file";
 import { canonicalHost, endpointUrl, isHost } from "./registries.ts";
 import type { Credentials, HostConfig, Mirror, Registries, TlsConfig } from "./registries.ts";
 
@@ -18,13 +18,17 @@ const configSchema = z.strictObject({ auth: z.nullish(authSchema), tls: z.nullis
 const section = z.nullish(z.record(z.string(), z.unknown()));
 const fileSchema = z.strictObject({ mirrors: section, configs: section });
 
+/** Of all rewrites together. An ordinary one has about 30. */
+const rewriteInstructionsMax = 100_000;
+
 type ReadFile = (path: string) => Promise<Uint8Array>;
 
 /** @throws ConfigFileError */
 export async function parseRegistries(content: Uint8Array, file: string, read: ReadFile): Promise<Registries> {
   const document = parseYaml(content, file, { scalarsAsTyped: true, keepNulls: true });
   const sections = validate(fileSchema, document ?? {}, file);
-  const mirrors = entriesOf(sections.mirrors ?? {}, `${file}: mirrors`).map(mirrorOf);
+  const budget = { instructions: rewriteInstructionsMax };
+  const mirrors = entriesOf(sections.mirrors ?? {}, `${file}: mirrors`).map((entry) => mirrorOf(entry, budget));
   const configs: HostConfig[] = [];
   for (const { host, value, label } of entriesOf(sections.configs ?? {}, `${file}: configs`)) {
     const given = validate(configSchema, value, label);
@@ -46,9 +50,10 @@ interface Entry {
 function entriesOf(byHost: Readonly<Record<string, unknown>>, sectionLabel: string): readonly Entry[] {
   const entries = new Map<string, Entry>();
   for (const [index, [key, given]] of Object.entries(byHost).entries()) {
-    const host = canonicalHost(key.replace(/^https?:\/\//, "").replace(/\/$/, ""));
+    // k3s documents https://index.docker.io/v2 as a key, and `docker login` writes /v1/.
+    const host = canonicalHost(key.replace(/^https?:\/\//, "").replace(/(\/v[12])?\/?$/, ""));
     if (host !== "*" && !isHost(host))
-      throw invalid(sectionLabel, `key ${index + 1} must be HOST, HOST:PORT or "*", without a path`);
+      throw invalid(sectionLabel, `key ${index + 1} must be HOST, HOST:PORT or "*", without a path other than /v2`);
     const entry = { host, value: given ?? {}, label: `${sectionLabel}["${host}"]` };
     const previous = entries.get(host) ?? entry;
     if (JSON.stringify(previous.value) !== JSON.stringify(entry.value))
@@ -58,7 +63,7 @@ function entriesOf(byHost: Readonly<Record<string, unknown>>, sectionLabel: stri
   return [...entries.values()];
 }
 
-function mirrorOf({ host, value, label }: Entry): Mirror {
+function mirrorOf({ host, value, label }: Entry, budget: { instructions: number }): Mirror {
   const { endpoint, rewrite } = validate(mirrorSchema, value, label);
   const endpoints = (endpoint ?? []).map((given, index) => {
     const url = endpointUrl(given);
@@ -66,8 +71,12 @@ function mirrorOf({ host, value, label }: Entry): Mirror {
     throw invalid(label, `endpoint[${index}]: must be a URL such as https://HOST:5000; credentials belong in configs`);
   });
   const rewrites = Object.entries(rewrite ?? {}).map(([pattern, replacement], index) => {
-    if (succeeds(() => RE2JS.compile(pattern))) return { pattern, replacement };
-    throw invalid(label, `rewrite: key ${index + 1} must be a regular expression in Go's syntax`);
+    const size = programSizeOf(pattern);
+    if (size === undefined)
+      throw invalid(label, `rewrite: key ${index + 1} must be a regular expression in Go's syntax`);
+    budget.instructions -= size;
+    if (budget.instructions >= 0) return { pattern, replacement };
+    throw invalid(label, "rewrite: the file's regular expressions are too large together; use fewer repetitions");
   });
   if (rewrites.length > 0 && endpoints.length === 0)
     throw invalid(label, "rewrite: applies only to listed endpoints; add one under endpoint");
@@ -76,6 +85,8 @@ function mirrorOf({ host, value, label }: Entry): Mirror {
 
 function credentialsOf(given: z.infer<typeof authSchema>, label: string): Credentials | undefined {
   const identityToken = given.identity_token || undefined;
+  if (given.username && given.password === null)
+    throw invalid(label, "auth.password: is empty; put it in quotes if it begins with #, or is ~ or null");
   if (given.username) return { username: given.username, password: given.password ?? "", identityToken };
   if (given.password) throw invalid(label, "auth.password: needs a username");
   if (!given.auth) return identityToken === undefined ? undefined : { username: "", password: "", identityToken };
@@ -90,8 +101,8 @@ async function tlsOf(given: z.infer<typeof tlsSchema>, label: string, read: Read
   const load = async (field: keyof typeof given, what: string, normalize: (pem: string) => string) => {
     const path = given[field];
     if (!path) return undefined;
-    const content = await read(path).catch((error: NodeJS.ErrnoException) => {
-      throw invalid(label, `tls.${field}: cannot be read (${error.code}); name a file on this machine`);
+    const content = await read(path).catch((error: unknown) => {
+      throw error instanceof ConfigFileError ? invalid(label, `tls.${field}: ${error.failure.problems[0]}`) : error;
     });
     try {
       return normalize(decodeText(content));
@@ -126,12 +137,11 @@ function privateKeyIn(pem: string): string {
   return createPrivateKey(pem).export({ type: "pkcs8", format: "pem" });
 }
 
-function succeeds(action: () => unknown): boolean {
+function programSizeOf(pattern: string): number | undefined {
   try {
-    action();
-    return true;
+    return RE2JS.compile(pattern).programSize();
   } catch {
-    return false;
+    return undefined;
   }
 }
 

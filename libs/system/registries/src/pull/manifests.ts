@@ -35,6 +35,11 @@ const mediaTypes = [
 const indexDepthMax = 4;
 const layersMax = 1_024;
 
+/** What `resolveImage` would find, without a download. Undefined if the registry does not tell. */
+export function currentDigest(session: RegistrySession, version: string): Promise<string | undefined> {
+  return session.digestOf(version, mediaTypes);
+}
+
 /** @param architecture as Go names it. @throws RegistryError */
 export async function resolveImage(
   session: DocumentSource,

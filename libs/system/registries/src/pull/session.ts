@@ -6,7 +6,7 @@ import type { Platform } from "@triarch/platform";
 import { RegistryError } from "../errors.ts";
 import type { Credentials } from "../file/registries.ts";
 import type { Source } from "./plan.ts";
-import { isRepository } from "./reference.ts";
+import { isDigest, isRepository } from "./reference.ts";
 import { fieldsIn, requireStatus, Transport, type Request, type TransportOptions } from "./transport.ts";
 
 export interface Blob {
@@ -31,8 +31,19 @@ export class RegistrySession implements Disposable {
     this.#credentials = options.credentials;
   }
 
+  /**
+   * Docker Hub counts a GET of a manifest as a pull, and this not. The registry checks the credentials as for a GET.
+   * @returns undefined if the registry does not tell. `manifest` then reports any error.
+   */
+  async digestOf(version: string, mediaTypes: readonly string[]): Promise<string | undefined> {
+    const response = await this.#request("HEAD", `manifests/${version}`, { accept: mediaTypes.join(", ") });
+    response.resume();
+    const digest = isDigest(version) ? version : response.headers["docker-content-digest"];
+    return response.statusCode === 200 && isDigest(digest) ? digest : undefined;
+  }
+
   async manifest(version: string, mediaTypes: readonly string[]): Promise<Buffer> {
-    const response = await this.#get(`manifests/${version}`, { accept: mediaTypes.join(", ") });
+    const response = await this.#request("GET", `manifests/${version}`, { accept: mediaTypes.join(", ") });
     requireStatus(response, 200, `manifest ${version} of ${this.#source.repository}`);
     return this.#transport.body(response, documentBytesMax);
   }
@@ -43,7 +54,7 @@ export class RegistrySession implements Disposable {
     const mismatch = new RegistryError("invalid", `the content of ${digest} does not match its digest`);
     let offset = 0;
     for (let attempt = 1; offset < size; attempt += 1) {
-      const response = await this.#get(`blobs/${digest}`, offset === 0 ? {} : { range: `bytes=${offset}-` });
+      const response = await this.#request("GET", `blobs/${digest}`, offset === 0 ? {} : { range: `bytes=${offset}-` });
       requireStatus(response, offset === 0 ? 200 : 206, offset === 0 ? digest : `the rest of ${digest}`);
       try {
         for await (const chunk of this.#transport.chunks(response)) {
@@ -65,13 +76,17 @@ export class RegistrySession implements Disposable {
   }
 
   /** A token can expire during a pull, so any request may meet a challenge. */
-  async #get(path: string, headers: Readonly<Record<string, string>>): Promise<IncomingMessage> {
+  async #request(
+    method: "GET" | "HEAD",
+    path: string,
+    headers: Readonly<Record<string, string>>,
+  ): Promise<IncomingMessage> {
     const { url: root, repository, upstream } = this.#source;
     if (!isRepository(repository))
       throw new RegistryError("invalid", `"${repository}" is no valid repository; correct the mirror's rewrite`);
     const url = new URL(`${root}/${repository}/${path}`);
     if (upstream !== undefined) url.searchParams.set("ns", upstream);
-    const send = () => this.#transport.send(url, { headers, authorization: this.#authorization });
+    const send = () => this.#transport.send(url, { method, headers, authorization: this.#authorization });
     const { response, origin } = await send();
     if (response.statusCode !== 401) return response;
     response.destroy();

@@ -1,7 +1,7 @@
 // HTTP for one source. Redirects are followed, and credentials stay with the origin for which they were given.
 import type { Agent, IncomingMessage } from "node:http";
 import { connectionFailureText, parseUntrustedJson } from "@triarch/base";
-import { outboundAgent, outboundRequest } from "@triarch/outbound/internal";
+import { outboundAgent, outboundRequest } from "@triarch/net";
 import type { Platform } from "@triarch/platform";
 import { RegistryError } from "../errors.ts";
 import type { Registries } from "../file/registries.ts";
@@ -16,6 +16,7 @@ export interface TransportOptions {
 export interface Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly authorization?: string | undefined;
+  readonly method?: "GET" | "HEAD";
   /** Makes it a POST, which follows no redirect. */
   readonly form?: URLSearchParams;
 }
@@ -88,7 +89,7 @@ export class Transport implements Disposable {
     for (const agent of this.#agents.values()) agent.destroy();
   }
 
-  async #sendOnce(url: URL, { headers, authorization, form }: Request): Promise<IncomingMessage> {
+  async #sendOnce(url: URL, { headers, authorization, method, form }: Request): Promise<IncomingMessage> {
     const platform = this.#platform;
     const request = {
       agent: this.#agentFor(url),
@@ -98,6 +99,7 @@ export class Transport implements Disposable {
         ...(authorization !== undefined && { authorization }),
         ...(form && { "content-type": "application/x-www-form-urlencoded" }),
       },
+      ...(method && { method }),
       ...(form && { method: "POST", body: form.toString() }),
     };
     const timeout = new AbortController();

@@ -26,7 +26,10 @@ export class FakeRegistry {
       const content = registry.contents.get(request.url?.split("?")[0]?.split("/").at(-1) ?? "");
       const offset = Number(/\d+/.exec(request.headers.range ?? "0"));
       if (content === undefined) response.writeHead(404).end();
-      else response.writeHead(offset > 0 ? 206 : 200).end(content.subarray(offset));
+      else
+        response
+          .writeHead(offset > 0 ? 206 : 200, { "docker-content-digest": digestOf(content) })
+          .end(content.subarray(offset));
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.teardown(() => server.close().closeAllConnections());

@@ -1,6 +1,5 @@
 // Promise 9. The operator starts what has stopped, reads `status` and the hosts' output, and runs the commands that they
 // print. A problem with no such command has to end by itself.
-import { messageOf } from "@triarch/base";
 import { expect } from "../violation.ts";
 import { scheduleCommand } from "./backups.ts";
 import { lastLines, type Host } from "./host.ts";
@@ -62,7 +61,7 @@ async function follow(site: Site, problem: Problem): Promise<void> {
   if (code === "volumeMissing") await giveUpVolume(site, problem);
   if (code === "machineAwaited") await accountFor(site, command);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
-  if (code === "recoveryKeyNotExported") await exportKey(site, command, remedy);
+  if (code === "recoveryKeyNotExported") await exportKey(site, command);
   const [, node] = /`kubectl delete node (s\d+)` if it is gone/.exec(remedy) ?? [];
   if (node !== undefined && !site.servers.some(({ name }) => name === node)) {
     site.say(`${server.name}$ kubectl delete node ${node}`);
@@ -77,13 +76,7 @@ async function accountFor(site: Site, command: readonly string[]): Promise<void>
   if (site.destroyed.has(name)) await site.server.triarch(...command);
 }
 
-/** An upgrade that has failed beside an accident is repeated only when the cluster is healthy. */
-async function exportKey({ server, model }: Site, command: readonly string[], remedy: string): Promise<void> {
-  try {
-    await server.triarch(...command);
-  } catch (error) {
-    if (remedy.includes("`triarch upgrade` first") && messageOf(error).includes("an earlier version")) return;
-    throw error;
-  }
+async function exportKey({ server, model }: Site, command: readonly string[]): Promise<void> {
+  await server.triarch(...command);
   model.keys.set("recovery", await server.machine.read("FILE"));
 }

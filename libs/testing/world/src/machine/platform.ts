@@ -3,7 +3,7 @@ import type { EventEmitter } from "node:events";
 import { Writable } from "node:stream";
 import { format } from "node:util";
 import type { CurrentProcess, Platform, Programs, Thread, ThreadPort } from "@triarch/platform";
-import { platformTimers } from "@triarch/time";
+import { platformTimers } from "@triarch/test-support";
 import { diskPorts } from "../disk/ports.ts";
 import type { TaskDisk } from "../disk/task-disk.ts";
 import { networkPort } from "../network/ports.ts";

@@ -1,7 +1,7 @@
 // Runs one event at a time. The next one starts when Node's own event loop is empty, so whatever the last one began
 // outside the ports (promises, immediates, imports, work on the thread pool) takes no simulated time and meets no other event.
 import { assert, seededRng, type Rng } from "@triarch/base";
-import { EventQueue } from "@triarch/time";
+import { EventQueue } from "@triarch/test-support";
 import type { Task } from "./task.ts";
 
 export class Simulation {

@@ -1,5 +1,5 @@
 import t from "tap";
-import { hex, seededRng, utf8 } from "@triarch/base";
+import { seededRng, utf8 } from "@triarch/base";
 import { systemPlatform, type Database, type Databases } from "@triarch/platform";
 import { Machine, outcomeOf, pick, temporaryDirectory } from "./support.ts";
 
@@ -27,13 +27,13 @@ async function randomTrace(databases: Databases, directory: string, seed: number
       ),
     () => database.batch().put(bytes(), bytes()).del(bytes()).put(bytes(), new Uint8Array()).write(),
     async () => database.getSync<Uint8Array, Uint8Array>(bytes(), readOptions())?.join(),
-    async () => (await database.keys({ limit: 2 }).all()).map((key) => hex(key)),
+    async () => (await database.keys({ limit: 2 }).all()).map((key) => key.toHex()),
     async () => {
       const range = { [pick(rng, ["gt", "gte"])]: bytes(), [pick(rng, ["lt", "lte"])]: bytes() };
       const iterator = database.iterator({ ...range, reverse: rng.int(2) === 0, ...readOptions() });
       await database.put(bytes(), bytes());
       const rows = [...(await iterator.nextv(1)), ...(await iterator.all())];
-      return [rows.map(([key, value]) => `${hex(key)}=${hex(value)}`), await outcomeOf(iterator.nextv(1))];
+      return [rows.map(([key, value]) => `${key.toHex()}=${value.toHex()}`), await outcomeOf(iterator.nextv(1))];
     },
     async () => {
       await snapshot.close();

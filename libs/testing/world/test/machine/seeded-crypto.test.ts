@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, randomBytes, sign, verify, X509Certificate } from "node:crypto";
 import t from "tap";
-import { createCa } from "@triarch/pki/internal";
+import { createCa } from "@triarch/pki";
 import { seedCrypto } from "../../src/machine/seeded-crypto.ts";
 
 async function draw() {

@@ -1,4 +1,4 @@
-import { createCa, crossSign, dayMs, issueCertificate, type KeyPair } from "@triarch/pki/internal";
+import { createCa, crossSign, dayMs, issueCertificate, type KeyPair } from "@triarch/pki";
 
 const validity = { nowMs: Date.now() - 10 * dayMs, validityDays: 100 };
 

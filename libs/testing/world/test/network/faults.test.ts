@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { dayMs } from "@triarch/pki/internal";
+import { dayMs } from "@triarch/pki";
 import tap, { type Test } from "tap";
 import { Pool } from "undici";
 import { clientTls, serverTls } from "./credentials.ts";

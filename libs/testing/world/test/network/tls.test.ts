@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import type { ConnectionOptions, TlsOptions, TLSSocket } from "node:tls";
-import { dayMs, trustEveryCa } from "@triarch/pki/internal";
+import { dayMs, trustEveryCa } from "@triarch/pki";
 import { ca, clientTls, crossCertificatePem, issue, nextCa, serverTls } from "./credentials.ts";
 import { contract, errorCode, listen, next } from "./worlds.ts";
 

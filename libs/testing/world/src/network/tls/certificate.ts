@@ -1,10 +1,11 @@
 // Parsed certificates and the results of their signature checks. A simulation repeats the same few in every handshake.
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { PeerCertificate } from "node:tls";
+import { BoundedMap } from "@triarch/base";
 
 /** Beyond it, the oldest entry is dropped. */
 const cachedCertificatesMax = 4_096;
-const cache = new Map<string, Certificate>();
+const cache = new BoundedMap<string, Certificate>(cachedCertificatesMax);
 
 /** The DER of a CA's basic constraints with a path length, which `X509Certificate` does not expose. */
 const pathLengthPattern = /0603551d13(?:0101ff)?040830060101ff0201(..)/;
@@ -14,7 +15,6 @@ export function parseCertificate(pem: string): Certificate {
   const cached = cache.get(pem);
   if (cached !== undefined) return cached;
   const certificate = new Certificate(pem);
-  if (cache.size === cachedCertificatesMax) cache.delete(cache.keys().next().value ?? "");
   cache.set(pem, certificate);
   return certificate;
 }

@@ -1,2 +1,0 @@
-export { callApi, type ApiRequest } from "./compat/call-api.ts";
-export * from "./compat/moved.ts";

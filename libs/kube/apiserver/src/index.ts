@@ -1,3 +1,0 @@
-export * from "./internal.ts";
-// These take the place of the exports of the same names above.
-export { standaloneMaster } from "./compat/platform.ts";

@@ -1,5 +1,0 @@
-// The released signatures, in which the platform is optional (ADR 22).
-import { withDefaultPlatform } from "@triarch/platform";
-import * as strict from "../internal.ts";
-
-export const generateBootstrapToken = withDefaultPlatform(strict.generateBootstrapToken);

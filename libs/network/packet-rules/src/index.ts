@@ -1,0 +1,17 @@
+export { NamespaceShares } from "./services/namespace-shares.ts";
+export { containsAddress } from "@triarch/apimachinery";
+export { planRules, planServiceRules } from "./services/plan-rules.ts";
+export type { LocalDetector, RulesConfig, ServiceState, TablePlan } from "./services/plan-rules.ts";
+export type { IpFamily } from "./services/service-ports.ts";
+export { HostGuard } from "./services/host-guard.ts";
+export type { ProtectedHosts } from "./services/host-guard.ts";
+export { serviceReference } from "./services/screening.ts";
+export { planBaseRules } from "./services/base-rules.ts";
+export { hostCidr, networkCidr } from "./services/rule.ts";
+export { familyOf, servicePorts } from "./services/service-ports.ts";
+export { staleUdpFlows } from "./services/udp-flows.ts";
+export type { UdpFlow, UdpFrontend } from "./services/udp-flows.ts";
+export type { PolicyLimits } from "./policies/budget.ts";
+export { policyChain } from "./policies/dispatch.ts";
+export { planPolicies, policyChainPrefix } from "./policies/plan-policies.ts";
+export type { PolicyPlan } from "./policies/plan-policies.ts";

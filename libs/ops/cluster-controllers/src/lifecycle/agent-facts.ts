@@ -1,9 +1,0 @@
-import type { HostFacts } from "@triarch/host-plan";
-import type { HostStatus } from "@triarch/objects";
-
-/** An agent as its Host object describes it. The object keeps its last state when the agent goes silent. */
-export function agentFacts(name: string, status: HostStatus): HostFacts {
-  const { state, version, installedVersion, message, problems = [] } = status;
-  const problem = [message, ...problems].filter(Boolean).join("; ");
-  return { name, role: "agent", isReady: state === "Ready", version, installedVersion, problem };
-}

@@ -1,8 +1,0 @@
-export { LevelStoreError } from "./errors.ts";
-export type { LevelStoreFailure } from "./errors.ts";
-export { bulkBatchBytes, LevelStore, metaKeys, openLevelStore } from "./level-store.ts";
-export type { AppliedPosition, BucketRow, LevelSnapshot, LevelStoreOptions } from "./level-store.ts";
-export { buckets } from "./rows.ts";
-export type { Bucket } from "./rows.ts";
-export { lockLevelDirectory } from "./lock.ts";
-export { truncateAtLogHole } from "./log-check.ts";

@@ -1,0 +1,10 @@
+export { GrpcClient } from "./client.ts";
+export type { CallOptions } from "./client.ts";
+export { grpcCodeName, hasGrpcCode, GrpcError, method } from "./protocol.ts";
+export type { Method } from "./protocol.ts";
+export { socketClient } from "./socket-client.ts";
+export { handle, serveGrpc } from "./server.ts";
+export type { GrpcServer, Handler } from "./server.ts";
+export { encodeFrame, FrameDecoder, frameHeader, messageBytes } from "./framing/frames.ts";
+export type { FrameFailure } from "./framing/frames.ts";
+export { decodeGrpcMessage, encodeGrpcMessage, grpcCodes, statusOf, statusTrailers } from "./framing/status.ts";
