@@ -271,7 +271,7 @@ function withFence(request: HttpRequest): OutgoingRequest {
   return { ...request, path: fencedPathPrefix + path, headers: { ...headers, [fencingTokenHeader]: fencingToken } };
 }
 
-/** How a server of an earlier release responds to a fenced write. */
+/** How a server without fencing responds to a fenced write. The caller must not take that for a missing object. */
 function isUnknownPath({ statusCode, headers }: HttpResponse): boolean {
   return [403, 404, 405].includes(statusCode) && headers[fencedResponseHeader] === undefined;
 }

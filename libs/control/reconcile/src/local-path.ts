@@ -1,7 +1,6 @@
 // Local-path volumes: a directory on the node that the scheduler selected. The kubelet creates it on request.
 // When the volume is released, the kubelet sets the data aside and reports that on its Node; only then is the volume deleted.
 import {
-  checksDirectories,
   directoryStateOf,
   folderOnNode,
   isVolumeFolder,
@@ -86,7 +85,7 @@ export function localPathVolume(
         ...annotations,
         [volumeAnnotations.provisionedBy]: provisioner,
         [volumeAnnotations.selectedNode]: nameOf(node),
-        ...(checksDirectories(node) && { [volumeDirectory.stateAnnotation]: "requested" }),
+        [volumeDirectory.stateAnnotation]: "requested",
       },
     },
     spec: {
@@ -116,9 +115,7 @@ export interface DirectoryMarks {
 export function planDirectory(volume: PersistentVolume, node: Node | undefined): DirectoryMarks | undefined {
   const present = directoryStateOf(volume);
   const isFound = node !== undefined && restoredDataOf(node, volume) === "found";
-  // A kubelet that was rolled back lets pods write to the volume although the request is pending.
-  const isIgnored = node !== undefined && present === "requested" && !checksDirectories(node);
-  const state = isFound || isIgnored ? "expected" : present;
+  const state = isFound ? "expected" : present;
   const missing = volume.status?.phase === "Bound" ? missingPartOf(volume, node) : undefined;
   const isSame = state === present && missing === volume.metadata?.labels?.[volumeDirectory.missingLabel];
   return isSame ? undefined : { state, missing };

@@ -40,7 +40,7 @@ export interface EtcdClient {
   hashKv(revision: number): Promise<proto.HashKvResponse>;
   /** See `EtcdServer.exchangeMark`. Only triarch servers implement this call. */
   exchangeMark(mark: Uint8Array): Promise<proto.ExchangeMarkResponse>;
-  /** From this member to its connected peers. Only triarch servers after 0.5.0 implement this call. */
+  /** From this member to its connected peers. Only triarch servers implement this call. */
   roundTrips(): Promise<proto.RoundTripsResponse>;
   /** Streams the whole snapshot file, including its checksum. Throws if the stream ends early. */
   snapshot(signal?: AbortSignal): AsyncIterable<Uint8Array>;

@@ -139,8 +139,7 @@ export const ExchangeMarkRequest = defineMessage("triarch.ExchangeMarkRequest", 
 export const ExchangeMarkResponse = defineMessage("triarch.ExchangeMarkResponse", {
   mark: f.bytes(1),
   hasSkipped: f.boolean(2),
-  /** The store cannot skip yet. There is no new mark, and the caller presents its own again. */
-  isDeferred: f.boolean(3),
+  // Field 3 is reserved: 0.6.0 sets it in a response without a mark.
 });
 export type ExchangeMarkResponse = Value<typeof ExchangeMarkResponse>;
 

@@ -193,10 +193,7 @@ export interface RaftNodeStatus extends LogPosition {
   readonly progress: readonly ProgressStatus[];
   /** The latest terms of the applied log. Absent with an injected transport. */
   readonly termSpans?: readonly TermSpan[] | undefined;
-  readonly peers: readonly (PeerLink & {
-    /** It ran 0.5.0 or later when it was last seen. */
-    readonly keepsHistory?: true;
-  })[];
+  readonly peers: readonly PeerLink[];
 }
 
 export interface PeerLink {

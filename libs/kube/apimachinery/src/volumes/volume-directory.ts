@@ -19,7 +19,7 @@ export const volumeDirectory = {
   missingLabel: "triarch.dev/missing",
   /**
    * The first entry of `localPath.restoredAnnotation`, if the kubelet follows this protocol and reports every missing
-   * directory there. Earlier kubelets overwrite that annotation, so the entry does not outlast a rollback.
+   * directory there.
    */
   completeReport: "all",
 } as const;
@@ -33,7 +33,7 @@ export function directoryStateOf({ metadata }: PersistentVolume): "requested" | 
   return state === undefined || state === "requested" ? state : "expected";
 }
 
-/** Kubelets up to 0.4.0 do not: they create any directory that a pod lacks. */
+/** Whether the Node lists every missing directory. One that a kubelet of 0.4.0 or earlier stored does not. */
 export function checksDirectories({ metadata }: Node): boolean {
   return metadata?.annotations?.[localPath.restoredAnnotation]?.split(",", 1)[0] === volumeDirectory.completeReport;
 }

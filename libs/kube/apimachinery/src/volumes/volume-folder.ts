@@ -9,7 +9,7 @@ export const volumeFolder = {
   hostAnnotation: "triarch.dev/local-storage-path",
   /** On a PersistentVolume: the `nodePath` of its class. */
   classAnnotation: "triarch.dev/node-path",
-  /** Begins an entry of `localPath.restoredAnnotation`. Kubelets up to 0.5.0 know no folders, and remove the entry. */
+  /** Begins an entry of `localPath.restoredAnnotation`. */
   subfolderPrefix: "subfolder=",
   /** In a kubelet's data directory: a link to each subfolder that it has used. */
   links: "local-path-folders",

@@ -109,7 +109,6 @@ export async function readPublished(platform: Platform, ports: readonly number[]
     const request = platform.network.request(`http://127.0.0.1:${port}/frontends`, options);
     try {
       const [response] = (await once(request.on("error", () => undefined).end(), "response")) as [IncomingMessage];
-      if (response.statusCode === 404) problem = "kube-proxy runs an older version";
       if (response.statusCode !== 200) continue;
       // Not `requestJson`: the pages of a health port are served as plain text.
       const { frontends, clientCidrs = [] } = (await readJson(response, responseBytesMax)) as Partial<Published>;

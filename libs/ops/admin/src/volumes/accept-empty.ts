@@ -77,10 +77,6 @@ async function request(
       if (plan.kind === "request") await client.update(resourceRefs.persistentVolumes, plan.volume);
       return { plan, targetName };
     } catch (cause) {
-      if (hasStatus(cause, 422)) {
-        const remedy = "run `triarch upgrade` first, if a server runs an earlier release";
-        throw new OperationError("rejected", `the API server does not let the volume move`, { remedy, cause });
-      }
       if (!hasStatus(cause, 409) || attempt === attemptsMax) throw cause;
     }
   }

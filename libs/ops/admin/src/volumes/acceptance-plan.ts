@@ -2,7 +2,6 @@
 import {
   acceptEmptyCommand,
   awaitsAcceptedDirectory,
-  checksDirectories,
   folderOnNode,
   isReady,
   localPathNode,
@@ -51,7 +50,6 @@ function nothingMissing(volume: PersistentVolume, node: Node): OperationError {
     const remedy = `bring it back, or run \`kubectl delete node ${name}\` if it is gone for good, and then \`${acceptEmptyCommand(volume, "node")}\``;
     return new OperationError("rejected", `node ${name} is not ready, and may still have the claim's data`, { remedy });
   }
-  if (!checksDirectories(node)) return earlierRelease(name);
   return new OperationError(
     "rejected",
     `node ${name} reports no missing directory for the claim; nothing was changed`,
@@ -65,14 +63,7 @@ function usableTarget({ volume, target, targetName }: AcceptanceFacts): Node {
   const remedy = `choose one from \`kubectl get nodes\`, and run \`${acceptEmptyCommand(volume, "node")}\``;
   if (target === undefined) throw new OperationError("notFound", `there is no node ${targetName}`, { remedy });
   if (!isReady(target)) throw new OperationError("rejected", `node ${targetName} is not ready`, { remedy });
-  if (!checksDirectories(target)) throw earlierRelease(targetName);
   return target;
-}
-
-function earlierRelease(name: string | undefined): OperationError {
-  return new OperationError("rejected", `node ${name} runs an earlier release, which does not check its volumes`, {
-    remedy: "run `triarch upgrade` first",
-  });
 }
 
 function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts): PersistentVolume {
@@ -80,8 +71,8 @@ function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts)
   // The empty volume is placed like a new one: in its class's folder, or in the one that the target has now.
   const placed = folderOnNode(target, metadata.annotations?.[volumeFolder.classAnnotation]);
   if (placed.folder !== undefined && subfolderOfNode(target) === undefined) {
-    const message = `node ${targetName} runs an earlier release, which cannot keep a volume in ${placed.folder}`;
-    throw new OperationError("rejected", message, { remedy: "run `triarch upgrade` first" });
+    const message = `node ${targetName} has not reported that it can keep volumes in ${placed.folder}`;
+    throw new OperationError("rejected", message, { remedy: "try again shortly, or choose another node with --node" });
   }
   const { path, nodeAffinity } = placeOnNode(target, metadata.name ?? "", placed.folder);
   const kept = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== volumeFolder.hostAnnotation);

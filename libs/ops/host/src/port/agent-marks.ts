@@ -26,7 +26,6 @@ function signatureOf(mark: Uint8Array, keyPem: string): Buffer {
 export class AgentMarks {
   readonly #host: InstalledHost;
   readonly #logger: Logger;
-  #wasDeferred = false;
 
   constructor(host: InstalledHost, logger: Logger) {
     this.#host = host;
@@ -48,10 +47,7 @@ export class AgentMarks {
     );
     const finding = `the servers were reverted to an earlier state than ${agent} has seen`;
     if (response.hasSkipped) this.#logger.warn({ node: agent }, `${finding}; all clients now relist`);
-    if (!response.isDeferred) return signMark(response.mark, keyPem);
-    if (!this.#wasDeferred)
-      this.#logger.warn({ node: agent }, `${finding}; clients relist once every member has run this release`);
-    this.#wasDeferred = true;
-    return undefined;
+    // A member of 0.6.0 returns no mark until it has seen all its peers.
+    return response.mark.length === 0 ? undefined : signMark(response.mark, keyPem);
   }
 }

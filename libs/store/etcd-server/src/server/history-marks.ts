@@ -26,9 +26,6 @@ export async function exchangeMark(parts: Parts, presented: Uint8Array): Promise
     mark.clusterId === clusterId &&
     state.mvcc.revision < revision &&
     isAbandoned(spanOf(mark), consensus.status().termSpans ?? []);
-  // A member of 0.4.0 would ignore the entry, and continue at other revisions than the rest.
-  if (mustSkip && consensus.status().peers.some(({ keepsHistory }) => keepsHistory !== true))
-    return ExchangeMarkResponse.create({ isDeferred: true });
   if (mustSkip) await parts.proposer.propose({ skipRevisions: { revision } });
   const { sample, ...newest } = consensus.status().termSpans?.at(-1) ?? {};
   const current = { ...newest, sampleIndex: sample?.index ?? 0, sampleChecksum: sample?.checksum ?? 0 };

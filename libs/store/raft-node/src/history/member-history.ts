@@ -83,13 +83,9 @@ export class MemberHistory {
     return { runs: this.#runs, spans: this.#spans, sighting: this.#sightings.get(peer) };
   }
 
-  knows(peer: MemberId): boolean {
-    return this.#sightings.has(peer);
-  }
-
   /**
    * A member that has just joined adopts its peer's terms, because a snapshot does not carry them.
-   * @param summary undefined from a peer of an earlier release, which is accepted as it is
+   * @param summary undefined on a temporary connection, which is accepted as it is
    */
   compare(peer: MemberId, summary: HistorySummary | undefined): Verdict {
     if (summary === undefined) {
@@ -101,7 +97,7 @@ export class MemberHistory {
     return verdict;
   }
 
-  /** The payload of a ping. Earlier releases ignore it, and send none. */
+  /** The payload of a ping. */
   announcement(): Uint8Array {
     if (!this.#isRunSaved) return emptyBytes; // I1
     const { number, id } = assertDefined(this.#runs.at(-1), "a run has begun");

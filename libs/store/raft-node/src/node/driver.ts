@@ -163,7 +163,7 @@ export class Driver implements RaftNode {
       confState,
       progress,
       termSpans: history?.spans,
-      peers: transport.links().map((link) => (history?.knows(link.id) ? { ...link, keepsHistory: true } : link)),
+      peers: transport.links(),
     };
   }
 

@@ -27,7 +27,7 @@ export interface Identity {
 export interface Hello extends Identity, VersionRange {
   /** The member's log has never seen a leader. */
   readonly fresh?: boolean;
-  /** Absent before 0.5.0, and on temporary connections. */
+  /** Absent on temporary connections. */
   readonly history?: HistorySummary | undefined;
   readonly to: MemberId;
   readonly kind: ConnectionKind;
