@@ -8,7 +8,7 @@ import { removeLink, syncRoutingRules } from "@triarch/wireguard";
 import { heldAddresses, releaseAddress } from "./addresses.ts";
 import { clearStaleFlows } from "./conntrack.ts";
 import type { ProxyFlags } from "./flags.ts";
-import { allPortmapChains } from "./host-ports/portmap.ts";
+import { allPortmapChains } from "./migrations.ts";
 import { detectOwnership } from "./ownership.ts";
 import { recordedSysctls, writeSysctls } from "./sysctls.ts";
 

@@ -4,38 +4,35 @@ import { ownRoutes } from "@triarch/cni";
 import { readChains, type IpFamily, type Section, type TableText } from "@triarch/iptables";
 import { isHostPortChain } from "./host-ports/host-port-rules.ts";
 import { ownsChain } from "./jumps.ts";
+import { areUnmarkedRules, withMarks } from "./migrations.ts";
 
 /** An empty chain in both tables that marks the KUBE-* chains as ours. */
 export const markerChain = "TRIARCH-OWNS-KUBE";
+/** Its comments record the original values of the sysctls. */
+export const sysctlChain = "TRIARCH-SYSCTLS";
 
 export interface Ownership {
   readonly prefix: "KUBE-" | "TRI-";
   readonly owns: (chain: string) => boolean;
-  /** The rules are those of version 0.1.0, which did not record the sysctls that it changed. */
-  readonly isLegacy: boolean;
   readonly filterChains: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Inspects the kernel's tables. */
 export async function detectOwnership(family: IpFamily, isHost: boolean): Promise<Ownership> {
-  const [nat, filterChains] = await Promise.all([readChains("nat", family), readChains("filter", family)]);
+  const [nat, filter] = await Promise.all([readChains("nat", family), readChains("filter", family)]);
+  const hasUpstreamProxy = [nat, filter].some((table) => table.has("KUBE-PROXY-CANARY"));
+  const lacksMarks =
+    !hasUpstreamProxy && areUnmarkedRules(nat, filter) && (!isHost || (await ownRoutes(family)).length > 0);
+  const filterChains = lacksMarks ? withMarks(filter, { markerChain, sysctlChain }) : filter;
   const chains = [...nat.keys(), ...filterChains.keys()];
-  const hasUpstreamProxy = chains.includes("KUBE-PROXY-CANARY");
-  const isLegacy =
-    !hasUpstreamProxy &&
-    !chains.some((chain) => chain.startsWith("TRIARCH-")) &&
-    filterChains.has("KUBE-PROXY-FIREWALL") &&
-    filterChains.get("KUBE-FORWARD")?.length === 3 &&
-    (!isHost || (await ownRoutes(family)).length > 0);
   const isUnclaimed = !isHost && !chains.some(ownsChain);
-  const ownsKube = !hasUpstreamProxy && (isLegacy || isUnclaimed || chains.includes(markerChain));
+  const ownsKube = !hasUpstreamProxy && (isUnclaimed || chains.includes(markerChain));
   return {
     prefix: ownsKube && !isHost ? "KUBE-" : "TRI-",
     owns: (chain) =>
       chain.startsWith("TRI-")
         ? ownsChain(chain.replace("TRI-", "KUBE-"))
         : isNodeChain(chain) || isHostPortChain(chain) || (ownsKube && ownsChain(chain)),
-    isLegacy,
     filterChains,
   };
 }

@@ -8,19 +8,17 @@ import { systemPlatform } from "@triarch/platform";
 import { familyOf } from "@triarch/packet-rules";
 import type { Logger } from "@triarch/telemetry";
 import type { ProxyFlags } from "./flags.ts";
-import type { Ownership } from "./ownership.ts";
+import { sysctlChain, type Ownership } from "./ownership.ts";
 
 /** Values by path under /proc/sys. */
 export type Sysctls = ReadonlyMap<string, string>;
 
-const chain = "TRIARCH-SYSCTLS";
 const routeLocalnet = "net/ipv4/conf/all/route_localnet";
 
 /** The values recorded by an earlier process. */
-export function recordedSysctls({ filterChains, isLegacy }: Ownership): Map<string, string> {
-  const records = (filterChains.get(chain) ?? []).join("\n").matchAll(/"(net\/\S+)=(\d+)"/g);
-  const original = new Map([...records].map(([, path = "", value = ""]) => [path, value]));
-  return isLegacy ? original.set(routeLocalnet, "0") : original;
+export function recordedSysctls({ filterChains }: Ownership): Map<string, string> {
+  const records = (filterChains.get(sysctlChain) ?? []).join("\n").matchAll(/"(net\/\S+)=(\d+)"/g);
+  return new Map([...records].map(([, path = "", value = ""]) => [path, value]));
 }
 
 /** The settings to write, and the rules that record what they replace. The rules must be written first. */
@@ -38,8 +36,8 @@ export async function planSysctls(
     const current = await read(path);
     if (current !== undefined && current !== value && !original.has(path)) original.set(path, current);
   }
-  const rules = [...original].map(([path, value]) => `-A ${chain} -m comment --comment "${path}=${value}"`);
-  return { wanted, record: { filter: { chains: [chain], rules } } };
+  const rules = [...original].map(([path, value]) => `-A ${sysctlChain} -m comment --comment "${path}=${value}"`);
+  return { wanted, record: { filter: { chains: [sysctlChain], rules } } };
 }
 
 /** Skips the settings of interfaces that no longer exist. @returns the paths that had another value */

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import t from "tap";
 import { podRules, screenPorts, type HostPortConfig } from "../src/host-ports/host-port-rules.ts";
-import { allPortmapChains, portmapPodChains } from "../src/host-ports/portmap.ts";
+import { allPortmapChains, portmapPodChains } from "../src/migrations.ts";
 
 const config: HostPortConfig = { family: "IPv4", clusterCidr: "10.244.0.0/16", dnsIps: [], openCidrs: undefined };
 const podWith = (hostIp: string, name = "web") => ({

@@ -2,7 +2,7 @@ import { RuleSet, type RuleSetOptions } from "@triarch/iptables";
 import type { ProblemReporter } from "../problem-reporter.ts";
 import { HostPortSections } from "./host-port-sections.ts";
 import type { HostPortSource } from "./host-port-source.ts";
-import { portmapChain, portmapPodChains } from "./portmap.ts";
+import { portmapChain, portmapPodChains } from "../migrations.ts";
 
 export interface HostPortRuleSet {
   readonly rules: RuleSet;

@@ -5,7 +5,7 @@ import type { HostPortPod } from "@triarch/cni";
 import type { IpFamily, Jump, Section } from "@triarch/iptables";
 import { containsAddress, familyOf, hostCidr } from "@triarch/packet-rules";
 import { isPlainIp } from "../flags.ts";
-import { portmapChain } from "./portmap.ts";
+import { portmapChain } from "../migrations.ts";
 
 export interface HostPortConfig {
   readonly family: IpFamily;

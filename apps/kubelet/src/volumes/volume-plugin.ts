@@ -7,7 +7,7 @@ import type { PathUse } from "./isolation/isolated-files.ts";
 export interface VolumePath {
   readonly path: string;
   readonly readOnly: boolean;
-  /** Release 0.1.0 put this volume on disk. It moves to memory with the pod's next sandbox. */
+  /** It was adopted as it was found, and is set up again for the pod's next sandbox. */
   readonly legacy?: boolean;
   /** The path is a block device. */
   readonly isDevice?: boolean;

@@ -6,6 +6,7 @@ import { ignoreMissing, messageOf } from "@triarch/base";
 import { hostNames } from "@triarch/machine";
 import { runCniPlugin, cniVersion, type CniCommand, type CniResult } from "./cni-plugin.ts";
 import { linkWithAddress, listLinks, podMtu } from "./links.ts";
+import { parseAttachment } from "./migrations.ts";
 import { pinNamespace } from "./namespace-identity.ts";
 import { builtInList, loadNetworkList, pluginInput, type NetworkList } from "./network-list.ts";
 import { defaultPluginDirs, missingPluginProblem, parsePluginDirs } from "./plugin-dirs.ts";
@@ -40,12 +41,16 @@ export interface PodNetworkRequest {
   }[];
 }
 
-/** The stored record. Version 0.1.0 wrote neither `list` nor `netnsIdentity`. */
-interface Attachment {
+interface Placement {
   /** Comma-separated for dual stack. */
   readonly podCidr: string;
   readonly request: PodNetworkRequest;
-  readonly list?: NetworkList;
+}
+
+/** The stored record. */
+interface Attachment extends Placement {
+  readonly list: NetworkList;
+  /** Without it, the namespace at the recorded path is neither collected nor entered for DEL. */
   readonly netnsIdentity?: string | undefined;
   readonly result?: CniResult | undefined;
 }
@@ -130,7 +135,7 @@ export class PodNetwork {
   async check(containerId: string): Promise<void> {
     const attachment = await this.#read(containerId);
     if (attachment?.result === undefined) throw new Error(`container ${containerId} is not attached to a network`);
-    if (attachment.list?.disableCheck === true || attachment.list?.cniVersion.startsWith("0.3.") === true) return;
+    if (attachment.list.disableCheck === true || attachment.list.cniVersion.startsWith("0.3.")) return;
     await this.#run("CHECK", attachment, attachment.request.netns);
   }
 
@@ -160,14 +165,14 @@ export class PodNetwork {
   }
 
   /** The built-in list with the plugins that others have chained to it. A pod without host ports skips portmap. */
-  async #chainedList(attachment: Attachment): Promise<NetworkList> {
+  async #chainedList(placement: Placement): Promise<NetworkList> {
     const confDir = join(this.#options.stateDir, "net.d");
-    const list = await publishBuiltInList(confDir, this.#builtInList(attachment, true));
-    if (attachment.request.portMappings.length > 0) return list;
+    const list = await publishBuiltInList(confDir, this.#builtInList(placement, true));
+    if (placement.request.portMappings.length > 0) return list;
     return { ...list, plugins: list.plugins.filter(({ type }) => type !== "portmap") };
   }
 
-  #builtInList({ podCidr, request }: Attachment, hasHostPorts = request.portMappings.length > 0): NetworkList {
+  #builtInList({ podCidr, request }: Placement, hasHostPorts = request.portMappings.length > 0): NetworkList {
     return builtInList({
       podCidrs: podCidr.split(","),
       bridgeName: this.#options.bridgeName ?? hostNames.podBridge,
@@ -178,7 +183,7 @@ export class PodNetwork {
   }
 
   async #run(command: CniCommand, attachment: Attachment, netns: string): Promise<CniResult | undefined> {
-    const { request, list = this.#builtInList(attachment) } = attachment;
+    const { request, list } = attachment;
     const args = {
       K8S_POD_NAMESPACE: request.podNamespace,
       K8S_POD_NAME: request.podName,
@@ -212,8 +217,9 @@ export class PodNetwork {
 
   async #read(containerId: string): Promise<Attachment | undefined> {
     const text = await readFile(this.#file(containerId), "utf8").catch(ignoreMissing);
-    // Version 0.1.0 did not sync the file, so a power cut could leave it empty.
-    return text === undefined || text === "" ? undefined : (JSON.parse(text) as Attachment);
+    return text === undefined
+      ? undefined
+      : parseAttachment(text, (stored: Omit<Attachment, "list">) => this.#builtInList(stored));
   }
 }
 

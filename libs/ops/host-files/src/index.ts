@@ -55,8 +55,8 @@ export {
   type Runtime,
   type AgentSpec,
 } from "./specs/cluster-spec.ts";
+export { hasNeverStarted, withStoreStates } from "./migrations.ts";
 export {
-  hasNeverStarted,
   inspectDataDirectory,
   requireDataDirectory,
   startCommands,

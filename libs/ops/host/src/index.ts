@@ -1,6 +1,6 @@
 export { discoverCa } from "./join/join-client.ts";
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
-export { checkAccidentalMove } from "./checks/accidental-move.ts";
+export { checkAccidentalMove } from "./migrations/accidental-move.ts";
 export { advisory, check, requirePassed, type Check } from "./checks/check.ts";
 export { checkModules, checkPorts, checkSystem } from "./checks/checks.ts";
 export { withDetectedRuntime } from "./checks/cri-checks.ts";

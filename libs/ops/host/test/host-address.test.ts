@@ -2,7 +2,7 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import t from "tap";
 import { systemPlatform } from "@triarch/platform";
-import { checkAccidentalMove } from "../src/checks/accidental-move.ts";
+import { checkAccidentalMove } from "../src/migrations/accidental-move.ts";
 import { nextHistory, withoutAddress } from "../src/run/enroll/host-address.ts";
 
 const seen = { moves: 0, isLocal: true, former: [] };

@@ -4,6 +4,7 @@ import type { Platform } from "@triarch/platform";
 import type { NodeFacts } from "../../containers/downward-api.ts";
 import { isHugePageMedium, mediumPageBytes } from "../../containers/huge-pages.ts";
 import { podLimit } from "../../containers/pod-limits.ts";
+import { adoptVolumeOnDisk } from "../../migrations.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import { isListed } from "../existence.ts";
 import { applyFsGroup } from "../fs-group.ts";
@@ -21,7 +22,8 @@ export function emptyDirPlugin(platform: Platform, directories: NodeDirectories,
     async setUp(request) {
       const { pod, volume, inUse } = request;
       const path = directories.disk(uidOf(pod), "volumes", volume.name);
-      if (inUse && (await isListed(platform, path))) return { path, readOnly: false, legacy: true };
+      const adopted = await adoptVolumeOnDisk(platform, { path, readOnly: false, inUse });
+      if (adopted !== undefined) return adopted;
       if (volume.emptyDir?.medium === "Memory") await mountInMemory(platform, request, path, node);
       else if (isHugePageMedium(volume.emptyDir?.medium)) await mountOnHugePages(platform, request, path);
       else if (!(await isListed(platform, path))) await createOnDisk(platform, request, path);

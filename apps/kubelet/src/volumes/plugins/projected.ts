@@ -4,9 +4,9 @@ import { removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ConfigSource } from "../../containers/config-source.ts";
 import type { NodeFacts } from "../../containers/downward-api.ts";
+import { adoptVolumeOnDisk } from "../../migrations.ts";
 import { uidOf } from "../../model/pod-containers.ts";
 import type { NodeCertificates } from "../certificates/node-certificates.ts";
-import { isListed } from "../existence.ts";
 import type { NodeDirectories } from "../node-directories.ts";
 import { projectedFiles, projectionsOf } from "../projected-files.ts";
 import type { VolumePlugin, VolumeRequest } from "../volume-plugin.ts";
@@ -39,7 +39,8 @@ export function projectedPlugins(
     async setUp(request) {
       const { pod, volume, inUse } = request;
       const onDisk = directories.disk(uidOf(pod), "volumes", volume.name);
-      if (inUse && (await isListed(platform, onDisk))) return { path: onDisk, readOnly: true, legacy: true };
+      const adopted = await adoptVolumeOnDisk(platform, { path: onDisk, readOnly: true, inUse });
+      if (adopted !== undefined) return adopted;
       await removeMountedTree(onDisk, { platform });
       const path = directories.memory(uidOf(pod), "volumes", volume.name);
       await project(request, path);

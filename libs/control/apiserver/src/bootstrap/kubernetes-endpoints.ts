@@ -1,12 +1,13 @@
 // Keeps the endpoints of the `kubernetes` service equal to the servers that serve: Endpoints and EndpointSlice
 // `default/kubernetes`. Every server reconciles; they all write the same content, so races are harmless.
 import { isIPv6 } from "node:net";
-import { type JsonObject, objectAt, textAt, timeText } from "@triarch/apimachinery";
+import { type JsonObject, timeText } from "@triarch/apimachinery";
 import type { Clock } from "@triarch/base";
 import type { Platform, PlatformTimer } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
-import { isReadable, type ResourceStore } from "@triarch/api-storage";
-import { putOwn, readOrUndefined, resourceOf } from "./bootstrap.ts";
+import type { ResourceStore } from "@triarch/api-storage";
+import { putOwn, resourceOf } from "./bootstrap.ts";
+import { separateUids } from "./migrations.ts";
 import { type ServerLeases, serverLeaseTtlSeconds } from "./server-leases.ts";
 
 export interface EndpointsOptions {
@@ -60,7 +61,7 @@ export function endpointsReconciler(platform: Platform, options: EndpointsOption
   return {
     start: async () => {
       await reconcile();
-      await separateUids(options);
+      await separateUids(options.store, options.newUid);
       timer = platform.timers.after(periodMs, tick);
     },
     stop: async () => {
@@ -88,27 +89,6 @@ export async function writeEndpoints(
   const newMeta = (): JsonObject => ({ ...key, uid: newUid(), creationTimestamp: timeText(clock.nowMs()) });
   await putOwn(store, endpoints, endpointsObject(newMeta(), addresses, port));
   await putOwn(store, slices, sliceObject(newMeta(), addresses, port));
-}
-
-/**
- * Releases up to 0.2.0 gave both objects one UID. The Endpoints get the new one, because kube-proxy reads the slice.
- * The change is one update, which a watcher treats like a deletion and creation between two lists.
- */
-async function separateUids({ store, newUid }: EndpointsOptions): Promise<void> {
-  const slice = await readOrUndefined(store, slices, key.namespace, key.name);
-  if (slice === undefined) return;
-  const sliceUid = textAt(objectAt(slice, "metadata"), "uid");
-  await store.update(
-    endpoints,
-    key,
-    (current) => {
-      const object = current !== undefined && isReadable(current) ? current.object() : {};
-      const metadata = objectAt(object, "metadata");
-      if (metadata?.["uid"] !== sliceUid) return { kind: "none" };
-      return { kind: "put", object: { ...object, metadata: { ...metadata, uid: newUid() } } };
-    },
-    { createIfAbsent: true },
-  );
 }
 
 /** The mirroring controller must leave it alone: the slice is written here too. */

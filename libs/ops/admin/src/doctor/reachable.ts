@@ -3,13 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { containsAddress } from "@triarch/apimachinery";
 import { isProxy } from "@triarch/host";
-import {
-  managesNetwork,
-  tunnelPortOf,
-  usesWireGuard,
-  topologyOf,
-  type DirectoryOf,
-} from "@triarch/host-files";
+import { managesNetwork, tunnelPortOf, usesWireGuard, topologyOf, type DirectoryOf } from "@triarch/host-files";
 import { messageOf, OperationError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { readJson, supervisorFiles, type ProcessStatus, type SupervisorState } from "@triarch/supervisor";

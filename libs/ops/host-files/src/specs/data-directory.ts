@@ -119,10 +119,3 @@ async function entriesOf(platform: Platform, root: string): Promise<readonly str
     });
   }
 }
-
-/** 0.2.0 recorded nothing about a store that it had yet to create. Its first start created the CA before the store. */
-export function hasNeverStarted(paths: ClusterPaths, stores: readonly string[], { platform }: WithPlatform): boolean {
-  return (
-    !platform.files.existsSync(join(paths.pki, "ca.key")) && !stores.some((store) => platform.files.existsSync(store))
-  );
-}

@@ -5,6 +5,7 @@ import { advertisedApiPort, namespaceName, networks, type ClusterSpec, type Agen
 import { typedSettings } from "@triarch/plans";
 import { tryCommand, networkReader, runCommand } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
+import { formerForwardRule } from "../migrations/local-network.ts";
 import { trustInFirewalld } from "./host-firewall.ts";
 
 export type Command = readonly [file: string, ...args: string[]];
@@ -87,20 +88,13 @@ function workerPlan(spec: ClusterSpec, worker: AgentSpec): readonly Command[] {
 
 /** Commands that delete the network. Each fails if its object does not exist. */
 export function tearDownPlan(spec: ClusterSpec): readonly Command[] {
-  // Version 0.1.0 accepted everything that was forwarded to the bridge.
-  const legacyRule = [
-    "FORWARD",
-    "-o",
-    bridgeName(spec.clusterId),
-    "-m",
-    "comment",
-    "--comment",
-    `triarch ${spec.clusterId}`,
-    "-j",
-    "ACCEPT",
-  ];
   return [
-    ...[...hostRules(spec), legacyRule].map((rule): Command => ["iptables", "-w", "-D", ...rule]),
+    ...[...hostRules(spec), formerForwardRule(spec.clusterId, bridgeName(spec.clusterId))].map((rule): Command => [
+      "iptables",
+      "-w",
+      "-D",
+      ...rule,
+    ]),
     ...spec.workers.flatMap((worker) => agentTearDownPlan(spec, worker)),
     ["ip", "link", "del", bridgeName(spec.clusterId)],
   ];

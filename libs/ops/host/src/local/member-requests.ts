@@ -103,7 +103,7 @@ function nextServer(spec: ClusterSpec, name: string): ServerSpec {
   };
 }
 
-/** 0.2.0 gave a replaced server another of these. */
+/** The ports that servers may have. In a stored cluster, a server's need not be that of its slot. */
 function peerPortsOf(spec: ClusterSpec): readonly number[] {
   return Array.from({ length: 10 }, (_, i) => spec.balancedPort + 20 + i);
 }

@@ -3,7 +3,7 @@
 import {
   clusterPaths,
   ensureCredentials,
-  hasNeverStarted,
+  withStoreStates,
   hostPorts,
   localTopology,
   localWireGuardError,
@@ -124,7 +124,7 @@ async function provision(
   const base =
     known === undefined
       ? newClusterSpec({ ...defaults, ...definedShape(options), runtime }, { platform })
-      : withFirstStart(platform, known, paths);
+      : withStoreStates(known, paths, { platform });
   let spec = { ...base, settings };
   await requireFreePorts(hostPorts(spec), { platform });
   if (runtime !== "hollow") await requireNoOtherNetwork(platform, spec);
@@ -154,18 +154,6 @@ async function provision(
   }
   if (runtime === "cri") await startAgentRuntimes(topology, progress);
   return spec;
-}
-
-function withFirstStart(platform: Platform, spec: ClusterSpec, paths: ClusterPaths): ClusterSpec {
-  if (
-    !hasNeverStarted(
-      paths,
-      spec.masters.map(({ name }) => paths.member(name)),
-      { platform },
-    )
-  )
-    return spec;
-  return { ...spec, masters: spec.masters.map((server) => ({ ...server, storeState: server.storeState ?? "new" })) };
 }
 
 function definedShape(options: LocalClusterOptions): { masters?: number; workers?: number; basePort?: number } {

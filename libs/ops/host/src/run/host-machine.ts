@@ -3,7 +3,7 @@ import { mayBeBehindNat, readTls, withHostChange } from "@triarch/host-files";
 import { typedSettings, type UnregisteredHost } from "@triarch/plans";
 import { hasFailed, messageOf, OperationError } from "@triarch/reporting";
 import type { Logger } from "@triarch/telemetry";
-import { checkAccidentalMove } from "../checks/accidental-move.ts";
+import { checkAccidentalMove } from "../migrations/accidental-move.ts";
 import { deviceOf, linkOf, successorOf } from "../network/address-candidates.ts";
 import { isOwnAddress, readNetworkState } from "../checks/checks.ts";
 import type { HostInstallation, Machine } from "../machine/machine.ts";

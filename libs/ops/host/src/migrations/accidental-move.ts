@@ -2,7 +2,7 @@
 import type { HostSpec } from "@triarch/host-files";
 import type { Platform } from "@triarch/platform";
 import { deviceOf } from "../network/address-candidates.ts";
-import { advisory, check, type Check } from "./check.ts";
+import { advisory, check, type Check } from "../checks/check.ts";
 import { systemUnitDir, unitName } from "../systemd/systemd-unit.ts";
 
 interface Machine {
