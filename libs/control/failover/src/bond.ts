@@ -12,7 +12,7 @@
 // 5. A response counts only if it arrives before its witness could have testified.
 import type { Commitment } from "./guard-record.ts";
 import type { Permit } from "./permit.ts";
-import { mayBeDeferred, type Witness } from "./roster.ts";
+import type { Witness } from "./roster.ts";
 
 /** A commitment, and the runs that can testify on it. */
 export interface Offer {
@@ -129,7 +129,7 @@ export class Bond {
   /** I4. @param sentAtMs when the release was requested */
   deferred(witness: Witness, commitmentIds: readonly string[], sentAtMs: number): void {
     for (const offer of this.#offersWith(commitmentIds)) {
-      if (!mayBeDeferred(offer.commitment) || !this.#isInTime(offer, witness)) continue;
+      if (!this.#isInTime(offer, witness)) continue;
       const untilMs = Math.max(this.#testimonyAtMs(offer, witness), sentAtMs + offer.commitment.leaseMs);
       this.#deferrals.set(testimonyKey(offer, witness), untilMs);
     }

@@ -88,11 +88,6 @@ export function committedRosterId({ id }: Roster): string {
   return id + rosterSuffix;
 }
 
-/** False for one that a guard has inherited from the files of 0.5.0. */
-export function mayBeDeferred({ rosterId }: Commitment): boolean {
-  return rosterId.endsWith(rosterSuffix);
-}
-
 /** The runs that a commitment counts on, and its own guard's. @returns undefined if it is of another roster */
 export function witnessesOf(
   roster: Roster,

@@ -224,14 +224,3 @@ t.test("a witness that may have lost a deferral testifies only after it has run 
     new GuardProtocol({ ...startOf(guard, permit), nowMs: 7_000 }).compose(facts).ledgerAgeMs;
   t.same([ageOf({}), ageOf({ bootId: "other" })], [7_000, 0], "a restart loses none, and a reboot may");
 });
-
-t.test("a commitment of 0.5.0 is not deferred, because its controller would overlook that", async (t) => {
-  const { guard } = committed();
-  const inherited = startOf(guard);
-  const offers = guard.memory.offers.map((offer) => ({
-    ...offer,
-    commitment: { ...offer.commitment, rosterId: "u/2" },
-  }));
-  const next = new GuardProtocol({ ...inherited, memory: { ...guard.memory, offers } });
-  t.same([requestAt(next, 8_000, { n1: "defers" }), requestAt(next, 10_000, { n1: "releases" })], [20_000, "free"]);
-});

@@ -55,9 +55,9 @@ t.test("kube-proxy's frontends are read, and a failure is not taken for an empty
     return (server.address() as AddressInfo).port;
   };
   const published = { frontends: [ingress], clientCidrs: ["198.51.100.0/24"] };
-  const older = await serve(404, "not found");
-  t.same(await readPublished(systemPlatform, [older, await serve(200, JSON.stringify(published))]), published);
-  await t.rejects(readPublished(systemPlatform, [older]), /older version/);
+  const other = await serve(404, "not found");
+  t.same(await readPublished(systemPlatform, [other, await serve(200, JSON.stringify(published))]), published);
+  await t.rejects(readPublished(systemPlatform, [other]), /does not respond/);
   await t.rejects(readPublished(systemPlatform, [await serve(200, "ok")]), /not valid JSON/);
   await t.rejects(readPublished(systemPlatform, []), /does not respond/);
 });

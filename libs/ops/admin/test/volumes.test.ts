@@ -38,10 +38,9 @@ t.test("only a volume that is known to be missing is given up", async (t) => {
   t.throws(() => plan(nodeOf("a", "all,other=missing")), /reports no missing directory/);
   t.throws(() => plan(nodeOf("a", "all"), { ...toB, target: nodeOf("b", "all,v=missing") }), /reports no missing/);
   t.throws(() => plan(nodeOf("a", "all", "Unknown"), toB), /may still have the claim's data/);
-  t.throws(() => plan(nodeOf("a", "")), /earlier release/);
+  t.throws(() => plan(nodeOf("a", "")), /reports no missing directory/);
   t.throws(() => plan(undefined), /there is no node a/);
   t.throws(() => plan(undefined, { ...toB, target: nodeOf("b", "all", "False") }), /node b is not ready/);
-  t.throws(() => plan(undefined, { ...toB, target: nodeOf("b", "") }), /earlier release/);
   t.match(plan(nodeOf("a", "all,v=missing")), { kind: "request" });
 });
 
