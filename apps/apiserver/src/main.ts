@@ -1,4 +1,5 @@
 // The API server's entry point. Exit codes: 0 after a requested stop, 1 after a failure, 2 for invalid usage.
+import { settingDefaults } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/etcd-server";
@@ -59,7 +60,7 @@ function parseFlags(argv: readonly string[]): Flags {
     .option("--token <token>", "standalone: bearer token of the administrator")
     .option("--data-dir <dir>", "standalone: data directory", ".triarch-api")
     .option("--plain-http", "standalone: HTTP without TLS")
-    .option("--service-cidr <cidr>", "standalone: addresses of Services", "10.96.0.0/16")
+    .option("--service-cidr <cidr>", "standalone: addresses of Services", settingDefaults.serviceCidr.join())
     .option("--history <duration>", "standalone: how long past states are kept (default: 5m)", parseHistory)
     .option("--log-level <levels>", "info, or info,store=debug", parseLevels, "info");
   return program.parse(argv, { from: "user" }).opts<Flags>();

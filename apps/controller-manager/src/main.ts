@@ -1,6 +1,6 @@
 // kube-controller-manager: one runs on each server, and the holder of the Lease runs the controllers.
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { componentPorts } from "@triarch/apimachinery";
+import { componentPorts, settingDefaults } from "@triarch/apimachinery";
 import {
   addLeaderElectionFlags,
   addSecureMetricsFlags,
@@ -65,7 +65,7 @@ function managerCommand(platform: Platform): Command {
     { platform },
   )
     .requiredOption("--kubeconfig <file>", "kubeconfig with the API servers and credentials")
-    .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", "10.244.0.0/16")
+    .option("--cluster-cidr <cidr>", "address range of pods, or one per IP family", settingDefaults.clusterCidr.join())
     .option("--root-ca-file <file>", "CA bundle to publish in every namespace")
     .addOption(duration("--node-monitor-grace-period", "time without a heartbeat until a node is Unknown", "40s"))
     .option(

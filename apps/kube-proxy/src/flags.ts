@@ -1,7 +1,7 @@
 // The command line of kube-proxy.
 import { isIP } from "node:net";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { componentPorts } from "@triarch/apimachinery";
+import { componentPorts, settingDefaults } from "@triarch/apimachinery";
 import { tunnelPort, type RoutingMode } from "@triarch/cni";
 import {
   addSecureMetricsFlags,
@@ -63,10 +63,10 @@ export function proxyCommand(): Command {
     .option("--kubeconfig <file>", "kubeconfig for the API servers")
     .option("--node-name <name>", "name of this node", "")
     .option("--node-ip <ips>", "addresses of this host; by default the Node's InternalIPs", ipsFlag, [])
-    .option("--cluster-cidr <cidrs>", "pod range, or one per IP family", cidrsFlag, ["10.244.0.0/16"])
+    .option("--cluster-cidr <cidrs>", "pod range, or one per IP family", cidrsFlag, [...settingDefaults.clusterCidr])
     .option("--service-cidr <cidrs>", "Service range, or one per IP family", cidrsFlag, [])
     .option("--cluster-dns <ips>", "serve cluster DNS at these addresses", ipsFlag, [])
-    .option("--cluster-domain <domain>", "DNS domain of the cluster", domainFlag, "cluster.local")
+    .option("--cluster-domain <domain>", "DNS domain of the cluster", domainFlag, settingDefaults.clusterDomain)
     .option("--resolv-conf <file>", "file that lists the upstream name servers", "/etc/resolv.conf")
     .option("--dns-upstream <ips>", "upstream name servers, instead of those in --resolv-conf", ipsFlag, [])
     .option("--node-routes", "route to the pods of other nodes and masquerade pod egress", false)
@@ -80,7 +80,7 @@ export function proxyCommand(): Command {
     )
     .option("--vxlan-port <port>", "UDP port of the tunnel; the same on every host", portFlag, tunnelPort)
     .option("--wireguard", "encrypt the traffic between hosts, in place of --pod-routing", false)
-    .option("--wireguard-port <port>", "UDP port of WireGuard", portFlag, 51_820)
+    .option("--wireguard-port <port>", "UDP port of WireGuard", portFlag, settingDefaults.wireguardPort)
     .option("--wireguard-dir <dir>", "folder of this host's WireGuard key; the supervisor publishes it from there")
     .option("--wireguard-certificate <file>", "replace the WireGuard key whenever this file changes")
     .option("--site <name>", "hosts of one site reach each other at their private addresses")

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { componentPorts, defaultEvictionThresholds, type Taint } from "@triarch/apimachinery";
+import { componentPorts, defaultEvictionThresholds, settingDefaults, type Taint } from "@triarch/apimachinery";
 import { componentCommand, durationFlag, portFlag, portsFlag, type ComponentFlags } from "@triarch/client";
 import { cniPluginDirs, localImage } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
@@ -117,7 +117,7 @@ export function kubeletCommand(platform: Platform): Command {
     .option("--pause-image <image>", "image of pod sandboxes on Docker; it needs a `sleep`", localImage)
     .option("--cni-plugin-dir <list>", `folders of CNI plugins on Docker (default: ${cniPluginDirs.join(",")})`)
     .option("--cluster-dns <ip>", "name server of pods; without it they use the node's")
-    .option("--cluster-domain <domain>", "domain of Services", "cluster.local")
+    .option("--cluster-domain <domain>", "domain of Services", settingDefaults.clusterDomain)
     .option("--status-period <seconds>", "time between checks of the node status", secondsFlag, 10)
     .option("--node-status-update-frequency <duration>", "Kubernetes' name for --status-period", durationFlag)
     .option("--lease-period <seconds>", "time between renewals of the node's lease", secondsFlag, 2)
@@ -136,7 +136,11 @@ export function kubeletCommand(platform: Platform): Command {
     .option("--cni-conf-dir <folder>", "directory of a third-party CNI configuration, instead of the built-in network")
     .option("--allowed-unsafe-sysctls <list>", "sysctls that pods may set beyond the safe ones: NAME,PREFIX*,...")
     .option("--reserved-ports <list>", "TCP ports of the control plane, which no hostPort may take", portsFlag)
-    .option("--vxlan-port <port>", "UDP port of the tunnel, which no hostPort may take (default: 8472)", portFlag)
+    .option(
+      "--vxlan-port <port>",
+      `UDP port of the tunnel, which no hostPort may take (default: ${settingDefaults.vxlanPort})`,
+      portFlag,
+    )
     .option(
       "--system-reserved <list>",
       "not available to pods: cpu=500m,memory=1Gi,ephemeral-storage=5Gi,pid=1000",

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { settingDefaults } from "@triarch/apimachinery";
 import { standaloneFiles, standaloneServer } from "@triarch/apiserver";
 import { messageOf } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
@@ -32,7 +33,7 @@ async function serve(options: TestApiServerOptions, scratch: string): Promise<vo
       port: options.port ?? 0,
       token,
       secure: true,
-      serviceCidr: "10.96.0.0/16",
+      serviceCidr: settingDefaults.serviceCidr.join(),
       logLevels: "warn",
     },
     { platform: systemPlatform },

@@ -126,5 +126,5 @@ export {
   type Settings,
   type SettingType,
 } from "./settings/settings.ts";
-export { clusterNetworks, splitPair, typedSettings } from "./settings/typed-settings.ts";
+export { clusterNetworks, settingDefaults, splitPair, typedSettings } from "./settings/typed-settings.ts";
 export { sectionKeys, settingsOfComponent, type ConfigSection, type SectionRows } from "./settings/components.ts";

@@ -1,12 +1,12 @@
 // How a host reaches the pods of other hosts: directly where the peer is in a connected subnet, otherwise over VXLAN.
 // Tunnel addresses and MACs are derived from each host's IPv4 address, so hosts need not publish anything.
-import { cidrFamily, containsAddress, ipFamily, type IpFamily } from "@triarch/apimachinery";
+import { cidrFamily, containsAddress, ipFamily, settingDefaults, type IpFamily } from "@triarch/apimachinery";
 import { hostNames } from "@triarch/machine";
 import { linkWithAddress, podMtu, type Link } from "./links.ts";
 
 export const tunnelName = hostNames.tunnel;
 /** The default. */
-export const tunnelPort = 8472;
+export const tunnelPort = settingDefaults.vxlanPort;
 
 export type RoutingMode = "auto" | "vxlan" | "direct";
 

@@ -77,7 +77,7 @@ t.test("status prints a command for each claim, up to a limit", async (t) => {
 
 t.test("a moved volume keeps the folder of its class, but not that of its former host", async (t) => {
   const volume = volumeOf({ [volumeFolder.classAnnotation]: "/ssd" });
-  t.throws(() => plan(undefined, { ...toB, volume }), /cannot keep a volume in \/ssd/);
+  t.throws(() => plan(undefined, { ...toB, volume }), /not reported that it can keep volumes in \/ssd/);
   t.hasStrict(plan(undefined, { ...toB, volume, target: nodeOf("b", "all,subfolder=s") }), {
     volume: { spec: { hostPath: { path: "/ssd/s/pv" } } },
   });

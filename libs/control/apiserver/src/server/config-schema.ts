@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import {
   parsePortRange,
   sectionKeys,
+  settingDefaults,
   settingTable,
   type ConfigSection,
   type SectionRows,
@@ -150,7 +151,7 @@ export const serverConfig = z.strictObject({
   frontProxy: z.optional(z.strictObject({ ...keyPair, caFile: text })),
   etcd: z.optional(z.strictObject({ listen: text, ...keyPair, clientCaFile: text })),
   peer: z.strictObject({ listen: text, ...keyPair, caFile: text, urlsFile: optionalText }),
-  serviceCidr: z._default(text, "10.96.0.0/16"),
+  serviceCidr: z._default(text, settingDefaults.serviceCidr.join()),
   nodePorts: z.optional(
     z.strictObject({
       range: text.check(

@@ -6,6 +6,7 @@ import { findResource } from "@triarch/api";
 import {
   base64Bytes,
   isObject,
+  settingDefaults,
   type JsonObject,
   listAt,
   numberAt,
@@ -17,8 +18,7 @@ import {
 import { assertDefined, type Rng } from "@triarch/base";
 import { isReadable, type ResourceStore, type StoredResource } from "@triarch/api-storage";
 
-const nodePortFirst = 30_000;
-const nodePortLast = 32_767;
+const defaultRange = assertDefined(parsePortRange(settingDefaults.serviceNodePortRange), "the default is a range");
 const record = { namespace: "", name: "servicenodeports" };
 const ranges: StoredResource = {
   group: "",
@@ -30,7 +30,7 @@ const ranges: StoredResource = {
 };
 
 export interface NodePortOptions {
-  /** Default: 30000-32767. */
+  /** Default: that of `service-node-port-range`. */
   readonly nodePortRange?: PortRange | undefined;
   /** Ports of the control plane, which no Service gets. */
   readonly reservedNodePorts?: readonly number[] | undefined;
@@ -56,12 +56,7 @@ export function isInRange({ first, last }: PortRange, port: number): boolean {
 }
 
 export function nodePorts(options: NodePortOptions & { readonly store: ResourceStore; readonly rng: Rng }): NodePorts {
-  const {
-    store,
-    rng,
-    nodePortRange: range = { first: nodePortFirst, last: nodePortLast },
-    reservedNodePorts: reserved = [],
-  } = options;
+  const { store, rng, nodePortRange: range = defaultRange, reservedNodePorts: reserved = [] } = options;
   const services = assertDefined(findResource("", "v1", "services"), "services are not served");
 
   const covering = async (stored: Allocation | undefined): Promise<Allocation> => {

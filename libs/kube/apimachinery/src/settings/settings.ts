@@ -37,6 +37,10 @@ export interface Setting {
   readonly shareable?: true;
   /** A file that servers read again when it changes. */
   readonly reloaded?: true;
+  /** It belongs to one machine, so a bundle neither carries nor restores it. */
+  readonly ofMachine?: true;
+  /** The release that added it, if `upgrade --check-rollback` must report that earlier ones ignore it. */
+  readonly since?: string;
   /** Also a flag of `triarch up`. */
   readonly local?: true;
   /** The program that gets it as a flag of the same name. Without this and `configKey`, the supervisor reads it. */
@@ -45,7 +49,7 @@ export interface Setting {
   readonly configKey?: `${"oidc" | "authentication" | "authorization" | "admission"}.${string}`;
   /**
    * Whether `snapshot restore --copy` keeps it. A copy has the original's Secrets, so nothing may lead it to the original's
-   * addresses, machines, backups or volumes. Those of one machine, such as its name, are in no backup.
+   * addresses, machines, backups or volumes.
    */
   readonly inCopy: boolean;
 }
@@ -65,23 +69,30 @@ const fixed = true;
 const local = true;
 const shareable = true;
 const reloaded = true;
+const ofMachine = true;
 const inCopy = true;
 const reviewVersion = { default: "v1beta1", choices: ["v1", "v1beta1"], local } as const;
 
 const definitions = {
-  name: host("name", "member and node name (default: the host name)", { fixed, inCopy }),
-  "bind-address": host("ip", "address to listen on (default: all addresses)", { inCopy }),
-  "advertise-address": host("ip", "address that other hosts use (default: the bind address, or detected)", { inCopy }),
+  name: host("name", "member and node name (default: the host name)", { fixed, ofMachine, inCopy }),
+  "bind-address": host("ip", "address to listen on (default: all addresses)", { ofMachine, inCopy }),
+  "advertise-address": host("ip", "address that other hosts use (default: the bind address, or detected)", {
+    ofMachine,
+    inCopy,
+  }),
   "private-address": host(
     "ip",
     "address at which the hosts of its site reach it; with it, NAT may forward the advertised address",
-    { inCopy },
+    { ofMachine, inCopy },
   ),
-  site: host("name", "with private-address: the hosts that share that network (default: the zone)", { inCopy }),
+  site: host("name", "with private-address: the hosts that share that network (default: the zone)", {
+    ofMachine,
+    inCopy,
+  }),
   "behind-router": host(
     "boolean",
     "this agent has no open port, and is reached only through WireGuard; can also be turned on later",
-    { fixed, inCopy },
+    { fixed, ofMachine, inCopy },
   ),
   runtime: host("string", "container runtime; cri is containerd or CRI-O, and hollow simulates containers", {
     default: "docker",
@@ -92,7 +103,7 @@ const definitions = {
   "container-runtime-endpoint": host("string", "socket of the CRI runtime (default: containerd's, or CRI-O's)", {
     inCopy,
   }),
-  zone: host("name", "value of the node's topology.kubernetes.io/zone label", { inCopy }),
+  zone: host("name", "value of the node's topology.kubernetes.io/zone label", { ofMachine, inCopy }),
   "node-label": host("pairs", "label of the node, KEY=VALUE", { inCopy }),
   "node-taint": host("strings", "taint that the node registers with, KEY=VALUE:EFFECT", { inCopy }),
   // With these two, the cloud would take a copy's node for the original's machine.
@@ -104,6 +115,7 @@ const definitions = {
   }),
   "provider-id": host("string", "the node's spec.providerID (default: set by the cloud controller manager)", {
     component: "kubelet",
+    ofMachine,
     inCopy: false,
   }),
   "kubelet-port": host("port", "port of the kubelet", { default: String(componentPorts.kubelet), inCopy }),
@@ -124,22 +136,25 @@ const definitions = {
   "resolv-conf": host("file", "upstream DNS configuration (default: the host's)", {
     local,
     component: "kubelet",
+    ofMachine,
     inCopy,
   }),
   "image-credential-provider-config": host("file", "CredentialProviderConfig of the kubelet, or a folder of them", {
     local,
     component: "kubelet",
+    ofMachine,
     inCopy,
   }),
   "image-credential-provider-bin-dir": host("directory", "folder with the plugins that it names", {
     local,
     component: "kubelet",
+    ofMachine,
     inCopy,
   }),
   "default-local-storage-path": host(
     "directory",
     "existing folder for new local-path volumes (default: in the data directory)",
-    { local, component: "kubelet", inCopy: false },
+    { local, component: "kubelet", ofMachine, inCopy: false },
   ),
   "deleted-volume-retention": host("duration", "how long a deleted local-path volume's data is kept; 0: not at all", {
     default: "24h",
@@ -151,9 +166,9 @@ const definitions = {
   "watchdog-device": host(
     "string",
     "with node-failover: resets this machine if it cannot stop its pods; softdog, or a device such as /dev/watchdog",
-    { component: "node-guard", inCopy },
+    { component: "node-guard", ofMachine, inCopy },
   ),
-  "allow-faults": host("boolean", "let administrators run drills that disrupt this host", { inCopy }),
+  "allow-faults": host("boolean", "let administrators run drills that disrupt this host", { ofMachine, inCopy }),
   "log-level": host("levels", "log level, optionally per component: info,raft=debug", {
     default: "info",
     shareable,
@@ -187,9 +202,11 @@ const definitions = {
   // In a copy, these two would bring back pools and schedules, and act on the original's machines.
   "manifests-dir": server("directory", "manifests that are applied as cluster-admin and kept applied", {
     local,
+    ofMachine,
     inCopy: false,
   }),
   "providers-dir": server("directory", "folder with a subfolder of programs for each exec provider of NodePools", {
+    ofMachine,
     inCopy: false,
   }),
   "scheduler-arg": server("strings", "extra scheduler flag, NAME=VALUE", { local, shareable, inCopy }),
@@ -236,6 +253,7 @@ const definitions = {
   "traefik-arg": cluster("strings", "extra flag of that Traefik, NAME=VALUE", { local, inCopy }),
   "traefik-image": cluster("string", "image of that Traefik (default: the one that this release pins)", {
     local,
+    since: "0.7.0",
     inCopy,
   }),
   "pod-routing": cluster("string", "routing between nodes (default: auto)", {
@@ -262,6 +280,7 @@ const definitions = {
   }),
   "certificate-lifetime": cluster("duration", "lifetime of component certificates", { default: "365d", local, inCopy }),
   "component-certificates-since": cluster("time", "reject older certificates of nodes and components; a move sets it", {
+    since: "0.7.0",
     inCopy: false,
   }),
   "private-registry": cluster("file", "registries.yaml, as in k3s: mirrors, CAs and credentials for images", {
@@ -310,6 +329,7 @@ const definitions = {
     default: "true",
     choices: ["true", "false"],
     local,
+    since: "0.7.0",
     inCopy,
   }),
   "authentication-config": cluster("file", "AuthenticationConfiguration: JWT issuers and anonymous access", {

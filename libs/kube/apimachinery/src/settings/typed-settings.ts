@@ -83,6 +83,9 @@ export function typedSettings(settings: Settings): TypedSettings {
   return typed;
 }
 
+/** For a program that runs without a supervisor, or gets no flag for a setting that was not given. */
+export const settingDefaults: TypedSettings = typedSettings({});
+
 /** The pod and Service networks, each with the name of its setting for messages. */
 export function clusterNetworks(settings: Settings): readonly { readonly name: SettingName; readonly cidrs: Items }[] {
   const { clusterCidr, serviceCidr } = typedSettings(settings);

@@ -15,7 +15,7 @@ import {
   typed,
 } from "@triarch/apimachinery";
 import { resourceRefs, type ResourceRef } from "@triarch/client";
-import type { NodePool, SettingName } from "@triarch/plans";
+import { compareVersions, settingNames, settingTable, type NodePool } from "@triarch/plans";
 import { objectRefs, type ClusterObject } from "@triarch/cluster-api";
 
 export const previousVersion: Readonly<Record<"triarch" | "kubernetes", string>> = {
@@ -29,7 +29,10 @@ export interface NewUses {
   readonly fieldsOf: (object: JsonObject) => readonly string[];
 }
 
-const newSettings: readonly SettingName[] = ["anonymous-auth", "component-certificates-since", "traefik-image"];
+const newSettings = settingNames.filter((name) => {
+  const { since } = settingTable[name];
+  return since !== undefined && compareVersions(since, previousVersion.triarch) > 0;
+});
 
 export const newUses: readonly NewUses[] = [
   {

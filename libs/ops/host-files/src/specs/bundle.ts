@@ -27,24 +27,7 @@ export const caNames = authorityNames;
 export const rootCredentials = [...caNames.flatMap((name) => [`pki/${name}.crt`, `pki/${name}.key`]), "pki/sa.key"];
 export const fileSettings = settingNames.filter((name) => settingTable[name].type.startsWith("file"));
 /** They belong to one machine, so a bundle neither carries nor restores them. */
-export const machineSettings = [
-  "name",
-  "bind-address",
-  "advertise-address",
-  "private-address",
-  "site",
-  "behind-router",
-  "resolv-conf",
-  "zone",
-  "provider-id",
-  "image-credential-provider-config",
-  "image-credential-provider-bin-dir",
-  "default-local-storage-path",
-  "watchdog-device",
-  "allow-faults",
-  "manifests-dir",
-  "providers-dir",
-];
+export const machineSettings: readonly string[] = settingNames.filter((name) => settingTable[name].ofMachine);
 
 /** The credentials and the configuration that do not depend on this machine. */
 export function describeBundle(spec: ClusterSpec | HostSpec, root: string): BundleDescription {

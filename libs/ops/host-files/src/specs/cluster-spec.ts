@@ -62,8 +62,6 @@ export interface ClusterSpec extends SettingsState {
 export const limits = { serversMax: 7, agentsMax: 20 } as const;
 
 export const networks = {
-  podCidr: "10.244.0.0/16",
-  serviceCidr: "10.96.0.0/16",
   apiServiceIp: "10.96.0.1",
   nodePrefix: "10.254.0",
 } as const;

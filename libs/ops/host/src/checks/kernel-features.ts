@@ -1,4 +1,5 @@
 // What this machine's kernel has: modules and addresses.
+import { settingDefaults } from "@triarch/apimachinery";
 import { isFree } from "@triarch/host-files";
 import { hasCommand, tryCommand } from "@triarch/machine";
 import { isCode } from "@triarch/reporting";
@@ -32,7 +33,7 @@ export async function hasModule(platform: Platform, name: string): Promise<boole
     "probe",
     "type",
     name,
-    ...(name === "vxlan" ? ["id", "1", "dstport", "8472"] : []),
+    ...(name === "vxlan" ? ["id", "1", "dstport", String(settingDefaults.vxlanPort)] : []),
   ];
   const trial = name === "xt_comment" ? ["iptables", "-w", "-A", "INPUT", "-m", "comment", "--comment", "probe"] : link;
   return sysctl === undefined && (await tryCommand("unshare", ["--net", ...trial], { platform })).exitCode === 0;
