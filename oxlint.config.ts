@@ -100,6 +100,7 @@ const folderOrders = {
     "peers",
     "join",
     "teardown",
+    "migrations",
     "checks",
     "systemd",
     "network",

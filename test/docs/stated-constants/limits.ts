@@ -1,4 +1,6 @@
 // The constants behind docs/reference/limits.md.
+import { parsePortRange, settingDefaults } from "@triarch/apimachinery";
+import { assertDefined } from "@triarch/base";
 import { constantsOf } from "../source-constants.ts";
 import { mebibyte, secondMs, states, type Statement } from "../statements.ts";
 
@@ -12,7 +14,7 @@ const largeDocuments = constantsOf("libs/control/apiserver/src/request/large-doc
 const largeThreads = constantsOf("libs/control/apiserver/src/large-objects/large-object-threads.ts");
 const jobThread = constantsOf("libs/control/apiserver/src/large-objects/job-thread.ts");
 const hostSpec = constantsOf("libs/ops/host-files/src/specs/host-spec.ts");
-const nodePorts = constantsOf("libs/control/apiserver/src/services/node-ports.ts");
+const nodePorts = assertDefined(parsePortRange(settingDefaults.serviceNodePortRange), "the default is a range");
 const documents = constantsOf("libs/kube/apimachinery/src/document-size.ts");
 const objectMeta = constantsOf("libs/kube/apimachinery/src/meta/object-meta.ts");
 const status = constantsOf("libs/kube/apimachinery/src/meta/status.ts");
@@ -164,7 +166,7 @@ export const limits: readonly Statement[] = [
   states`a file for triarch config set | ${sharedFiles.number("sharedFileBytesMax")}`,
   states`an archive of the images folder | ${imageNames.number("listBytesMax")}`,
   states`counted for each zone | ${dnsPlugin.number("zoneRecordsMax")}`,
-  states`Node ports | ${nodePorts.number("nodePortFirst")}-${nodePorts.number("nodePortLast")}`,
+  states`Node ports | ${nodePorts.first}-${nodePorts.last}`,
   states`restarted after ${child.number("backoffFirstMs")}`,
   states`delay doubles up to ${child.number("backoffMaxMs")}`,
   states`threads of up to ${jobThread.number("maxOldGenerationSizeMb") * mebibyte}`,
