@@ -9,7 +9,7 @@ const simulatedFolders = [
   "apps/{apiserver,controller-manager,kubelet,node-guard,scheduler,triarch}",
   "libs/{clients,kube,ops,store,system}/*",
   "libs/control/apiserver",
-  "libs/node/{cri,runtime-hollow,streaming}",
+  "libs/node/{cri,runtime-hollow,streaming,volumes}",
 ];
 /** These act on the real machine wherever they run, so no simulated scenario may reach them. */
 const unsimulatedFiles = [

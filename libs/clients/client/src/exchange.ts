@@ -11,7 +11,7 @@ export interface HttpResponse {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   /** Empty when `stream` is set. */
   readonly body: Buffer;
-  /** The body of a 200 response to a streaming request. */
+  /** The body of a 200 or 206 response to a streaming request. */
   readonly stream?: Readable;
 }
 
@@ -69,7 +69,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     headers: HttpResponse["headers"],
   ): void {
     this.#head = { statusCode, headers };
-    if (!this.#streaming || statusCode !== 200) return;
+    if (!this.#streaming || (statusCode !== 200 && statusCode !== 206)) return;
     this.#stream = new Readable({ read: () => controller.resume() });
     // The consumer gets the error when it iterates, which may begin later.
     this.#stream.on("error", () => undefined).once("close", () => this.abort(new Error("the stream was closed")));

@@ -52,6 +52,8 @@ export interface HttpRequest extends OutgoingRequest {
   readonly idempotent: boolean;
   /** The response is a `stream` that fails with its server. The deadline covers only its headers. */
   readonly streaming?: boolean;
+  /** It has no deadline and gets one attempt. It still fails with its server. */
+  readonly isTransfer?: boolean;
   /** Makes it a fenced write, which only a server that enforces the token accepts. */
   readonly fencingToken?: string;
   readonly signal?: AbortSignal | undefined;
@@ -156,6 +158,7 @@ export class HttpClient {
         this.#budget.succeeded({ wasRetry: call.lastFailure !== undefined });
         return { ...outcome, afterUnknownOutcome: call.maybeProcessed };
       }
+      if (request.isTransfer === true) throw outcome;
       call.tried.add(server);
       call.lastFailure = outcome;
       call.maybeProcessed ||= !outcome.notSent;
@@ -244,9 +247,10 @@ export class HttpClient {
     if (request.signal !== undefined) setMaxListeners(0, request.signal);
     request.signal?.addEventListener("abort", cancel);
     // Timers may fire a millisecond early.
-    const deadline = this.#platform.timers.after(Math.max(0, Math.ceil(timeoutMs)) + 2, () =>
-      exchange.abort(new Error("the request timed out")),
-    );
+    const expire = (): void => exchange.abort(new Error("the request timed out"));
+    const deadline = request.isTransfer
+      ? undefined
+      : this.#platform.timers.after(Math.max(0, Math.ceil(timeoutMs)) + 2, expire);
     const slow = this.#platform.timers.after(monitor.slowAfterMs, () => monitor.probeSoon(server));
     try {
       const response = await exchange.response;
@@ -259,7 +263,7 @@ export class HttpClient {
       if (!exchange.aborted) monitor.suspect(server);
       return new TransportError(`${server.url}: ${connectionFailureText(error)}`, !exchange.sent, { cause: error });
     } finally {
-      deadline.cancel();
+      deadline?.cancel();
       slow.cancel();
     }
   }

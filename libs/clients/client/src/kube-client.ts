@@ -1,7 +1,9 @@
+import { Readable } from "node:stream";
 import type { Platform, WithPlatform } from "@triarch/platform";
-import { HttpClient, type HttpClientOptions, type ServerEvent } from "./http-client.ts";
+import { HttpClient, type FinalResponse, type HttpClientOptions, type ServerEvent } from "./http-client.ts";
 import { KubeconfigFile } from "./kubeconfig-file.ts";
 import type { TokenSource } from "./service-account-token.ts";
+import type { OutgoingRequest } from "./transport.ts";
 import { typedClient, type Requests, type TypedOptions } from "./typed-client.ts";
 import type { KubeClient } from "./types.ts";
 
@@ -13,6 +15,14 @@ export interface KubeClientOptions extends HttpClientOptions {
   readonly exactIntegers?: boolean;
 }
 
+export interface TransferRequest extends OutgoingRequest {
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface TransferResponse extends Pick<FinalResponse, "statusCode" | "headers"> {
+  readonly body: Readable;
+}
+
 /** A `KubeClient` whose list of servers can be inspected and replaced. */
 export interface BalancedKubeClient extends KubeClient {
   setServers(urls: readonly string[]): void;
@@ -20,6 +30,11 @@ export interface BalancedKubeClient extends KubeClient {
   onServerEvent(handler: (event: ServerEvent) => void): void;
   /** `servers` shows one as unhealthy from now on. The event comes 300 ms later, and not at all if it responds first. */
   onSuspicion?(handler: () => void): void;
+  /**
+   * Sends a request of any length once, to a healthy server. It has no deadline, and fails with that server.
+   * @throws TransportError
+   */
+  transfer(request: TransferRequest): Promise<TransferResponse>;
   /** A client for another identity on the same connections. Closing it does nothing. */
   withToken(tokens: TokenSource): KubeClient;
   /** A client on the same connections whose writes all carry the current fencing token. Closing it does nothing. */
@@ -61,6 +76,10 @@ function balancedClient(
     servers: () => http.servers(),
     onServerEvent: (handler) => http.onServerEvent(handler),
     onSuspicion: (handler) => http.onSuspicion(handler),
+    transfer: async (request) => {
+      const response = await http.request({ ...request, idempotent: false, streaming: true, isTransfer: true });
+      return { ...response, body: response.stream ?? Readable.from([response.body], { objectMode: false }) };
+    },
     withToken: (tokens) => typedClient(platform, withToken(requests, tokens), options),
     fenced: (fencingToken) => balancedClient(platform, http, options, withFencingToken(requests, fencingToken)),
   };

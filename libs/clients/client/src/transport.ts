@@ -1,4 +1,5 @@
 // Connections and credentials. Each server has a separate pool for each lane, so that no kind of traffic waits for another.
+import type { Readable } from "node:stream";
 import type { SecureContext } from "node:tls";
 import { Pool, ProxyAgent, type Dispatcher } from "undici";
 import { heartbeatsContentType, heartbeatsParameter } from "@triarch/apimachinery";
@@ -31,6 +32,8 @@ export interface OutgoingRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: string | Uint8Array | undefined;
+  /** In place of `body`. It can be sent only once. */
+  readonly upload?: Readable | undefined;
 }
 
 interface Server {
@@ -105,7 +108,7 @@ export class Transport {
       method: request.method,
       path: pathPrefix + request.path,
       headers,
-      body: request.body ?? null,
+      body: request.upload ?? request.body ?? null,
       headersTimeout: 0,
       bodyTimeout: 0,
       ...(tlsServerName !== undefined && { servername: tlsServerName }),

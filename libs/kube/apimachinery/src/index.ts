@@ -128,3 +128,6 @@ export {
 } from "./settings/settings.ts";
 export { clusterNetworks, settingDefaults, splitPair, typedSettings } from "./settings/typed-settings.ts";
 export { sectionKeys, settingsOfComponent, type ConfigSection, type SectionRows } from "./settings/components.ts";
+export * from "./volumes/volume-copies.ts";
+export * from "./volumes/file-restore.ts";
+export * from "./volumes/volume-routes.ts";

@@ -27,6 +27,7 @@ export function readingFrom(cluster: ClusterConnection, apiUrl: string | undefin
       onServerEvent: unsupported,
       withToken: unsupported,
       fenced: unsupported,
+      transfer: unsupported,
     };
   };
   return { ...cluster, connect };

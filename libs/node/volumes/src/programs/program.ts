@@ -1,0 +1,121 @@
+// A program that works on a volume's files. A disk that hangs can make it unkillable, so an abort does not wait for its exit.
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import type { Readable, Writable } from "node:stream";
+import { commandPath } from "@triarch/machine";
+import type { Platform } from "@triarch/platform";
+import { VolumeError } from "./volume-error.ts";
+
+export type Command = readonly [string, ...string[]];
+
+export interface ProgramOptions {
+  readonly signal: AbortSignal;
+  /** What it does, as in "cannot …". */
+  readonly purpose: string;
+  /** It gets no other variables, except for `PATH` and the locale. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+}
+
+const stderrLengthMax = 1_000;
+const outputBytesMax = 64 * 2 ** 20;
+
+/** Disposing it kills the program. */
+export class Program implements Disposable {
+  readonly stdin: Writable;
+  readonly stdout: Readable;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #options: ProgramOptions;
+  readonly #exit = Promise.withResolvers<number>();
+  #stderr = "";
+
+  constructor(platform: Platform, [file, ...args]: Command, options: ProgramOptions) {
+    options.signal.throwIfAborted();
+    this.#options = options;
+    const env = { PATH: commandPath({ platform }), LC_ALL: "C", TZ: "UTC", ...options.env };
+    const child = platform.programs.spawn(file, args, { stdio: ["pipe", "pipe", "pipe"], env });
+    this.#child = child;
+    this.stdin = child.stdin.on("error", () => undefined); // Its exit code says why it has stopped reading.
+    this.stdout = child.stdout.on("error", () => undefined);
+    child.stderr.on("data", (chunk: Buffer) => this.#note(chunk.toString()));
+    child.on("error", (error) => {
+      this.#note(`${error.message}; \`triarch doctor\` names the missing packages`);
+      this.#exit.resolve(127);
+    });
+    child.once("close", (code) => {
+      options.signal.removeEventListener("abort", this.#abort);
+      this.#exit.resolve(code ?? 128);
+    });
+    options.signal.addEventListener("abort", this.#abort);
+    this.#exit.promise.catch(() => undefined);
+  }
+
+  /** `stdout` must be read meanwhile. @throws the signal's reason */
+  exitCode(): Promise<number> {
+    return this.#exit.promise;
+  }
+
+  /** As `exitCode`. @throws VolumeError "program" unless the code is one of those given */
+  async succeeded(codes: readonly number[] = [0]): Promise<void> {
+    const code = await this.#exit.promise;
+    if (codes.includes(code)) return;
+    const cause = this.#stderr.trim().split("\n").slice(-3).join("; ") || `exit code ${code}`;
+    throw new VolumeError("program", `cannot ${this.#options.purpose}: ${cause}`);
+  }
+
+  /** Ends its input. @returns all of its output. @throws as `succeeded` */
+  async finish(input?: string | Uint8Array, codes?: readonly number[]): Promise<Buffer> {
+    this.stdin.end(input);
+    const chunks: Buffer[] = [];
+    let sizeBytes = 0;
+    for await (const chunk of this.stdout as AsyncIterable<Buffer>) {
+      sizeBytes += chunk.length;
+      if (sizeBytes > outputBytesMax)
+        throw new VolumeError("program", `cannot ${this.#options.purpose}: the output is too long`);
+      chunks.push(chunk);
+    }
+    await this.succeeded(codes);
+    return Buffer.concat(chunks);
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#child.pid !== undefined) this.#child.kill("SIGKILL");
+    this.stdin.destroy();
+    this.stdout.destroy();
+  }
+
+  #note(text: string): void {
+    this.#stderr = (this.#stderr + text).slice(-stderrLengthMax);
+  }
+
+  readonly #abort = (): void => {
+    const reason = this.#options.signal.reason as Error;
+    this.#exit.reject(reason);
+    this.stdout.destroy(reason);
+    this[Symbol.dispose]();
+  };
+}
+
+/** @returns its output. @throws VolumeError "program", or the signal's reason */
+export async function runProgram(
+  platform: Platform,
+  command: Command,
+  options: ProgramOptions & { readonly input?: string | Uint8Array | undefined; readonly codes?: readonly number[] },
+): Promise<string> {
+  using program = new Program(platform, command, options);
+  return (await program.finish(options.input, options.codes)).toString();
+}
+
+/** A fixed script. Names are passed as its arguments, so that they stay text. */
+export function script(text: string, ...args: readonly string[]): Command {
+  return ["bash", "-euo", "pipefail", "-c", text, "bash", ...args];
+}
+
+/** The records of a stream, in batches, with one character for each byte. An unfinished last record is dropped. */
+export async function* recordsOf(stream: Readable, separator: "\0" | "\n"): AsyncGenerator<readonly string[]> {
+  let rest = "";
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    const records = (rest + chunk.toString("latin1")).split(separator);
+    rest = records.pop() ?? "";
+    if (rest.length > outputBytesMax) throw new VolumeError("program", "a program has printed an endless record");
+    yield records;
+  }
+}

@@ -1,0 +1,33 @@
+// A volume's files are a tenant's input. While a program of root walks them, the tenant can replace a folder by a link to
+// anywhere. So each such program gets a root of its own, with the system's programs and the folders that it works on, and
+// without /proc, /dev or /etc.
+import type { Command } from "./program.ts";
+
+export interface Confinement {
+  /** The folders that the program sees, by the path at which it sees them. */
+  readonly writable?: Readonly<Record<string, string>>;
+  readonly readOnly?: Readonly<Record<string, string>>;
+}
+
+const systemFolders = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/ld.so.cache"];
+
+export function confined({ writable = {}, readOnly = {} }: Confinement, command: Command): Command {
+  const binds = (flag: string, folders: Readonly<Record<string, string>>): string[] =>
+    Object.entries(folders).flatMap(([inside, outside]) => [flag, outside, inside]);
+  return [
+    "bwrap",
+    // The namespace of process ids ends every child with the program, and the program with its caller.
+    ...["--die-with-parent", "--unshare-pid", "--cap-add", "ALL", "--chdir", "/", "--dir", "/tmp"],
+    ...systemFolders.flatMap((folder) => ["--ro-bind-try", folder, folder]),
+    ...["--dev-bind", "/dev/null", "/dev/null"],
+    ...binds("--bind", writable),
+    ...binds("--ro-bind", readOnly),
+    "--",
+    ...command,
+  ];
+}
+
+/** For work that no pod waits for. */
+export function inBackground(command: Command): Command {
+  return ["nice", "-n", "10", "ionice", "-t", "-c", "2", "-n", "7", ...command];
+}
