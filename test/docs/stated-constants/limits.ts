@@ -12,6 +12,8 @@ const fairness = constantsOf("libs/control/apiserver/src/flow-control/fairness.t
 const yamlThread = constantsOf("libs/control/apiserver/src/codec/yaml-thread.ts");
 const largeDocuments = constantsOf("libs/control/apiserver/src/request/large-documents.ts");
 const largeThreads = constantsOf("libs/control/apiserver/src/large-objects/large-object-threads.ts");
+const storedObject = constantsOf("libs/kube/api-storage/src/stored-object.ts");
+const workCatalogue = constantsOf("test/hostile/work/catalogue.ts");
 const jobThread = constantsOf("libs/control/apiserver/src/large-objects/job-thread.ts");
 const hostSpec = constantsOf("libs/ops/host-files/src/specs/host-spec.ts");
 const nodePorts = assertDefined(parsePortRange(settingDefaults.serviceNodePortRange), "the default is a range");
@@ -130,6 +132,7 @@ export const limits: readonly Statement[] = [
   states`component to respond on /livez | ${hangs.number("silenceFirstMs")}`,
   states`one value takes ${schemaValues.number("stepsPerValue")} steps`,
   states`YAML bodies over ${yamlThread.number("inlineYamlBytesMax")}`,
+  states`or with more than ${yamlThread.number("inlineYamlSeparatorsMax")} separators`,
   states`no more than ${ring.number("eventsMax")} events of its resource, of at most ${ring.number("bytesMax")} together`,
   states`the events of the last ${ring.number("freshMs")}`,
   states`or in ${ring.number("freshBytesMin")} if that is more`,
@@ -137,6 +140,9 @@ export const limits: readonly Statement[] = [
   states`from the store stay for ${ring.number("holdMs")}`,
   states`Objects with ${largeDocuments.number("largeValuesMin")} values`,
   states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
+  states`for a new pod at ${largeThreads.number("largePodValuesMin")}`,
+  states`converts stored protobuf of ${storedObject.number("convertedAheadBytesMin")} or more`,
+  states`holds that thread for more than ${workCatalogue.number("stallMsMax")} of CPU`,
   states`API | ${transport.number("connectionsMax")}, or ${transport.number("descriptorShare")}`,
   states`that is less | ${transport.number("handshakeTimeoutMs")}`,
   states`and ${transport.number("requestReadTimeoutMs")} each for a request's headers`,

@@ -79,6 +79,8 @@ export const decodingCases: readonly WorkCase[] = [
   work("yaml: the longest list", 422, () => yaml(`x: [${"a,".repeat(fullValues)}]`)),
   work("yaml: the widest map", 422, () => yaml(list(fullValues, (i) => `k${i}: v`).join("\n"))),
   work("yaml: the densest on the main thread", 422, () => yaml(`x: [${"a,".repeat(8_000)}]`)),
+  work("yaml: the most separators on the main thread", 422, () => yaml(`x: [${"a,".repeat(2_990)}]`)),
+  work("yaml: aliases on the main thread", 400, () => yaml(`a: &a [${"{},".repeat(900)}]\nb: [${"*a,".repeat(900)}]`)),
   work("yaml: aliases", 400, () => yaml(`a: &a [${"{},".repeat(1_000)}]\nb: [${"*a,".repeat(1_000)}]`)),
   work("yaml: a long block scalar", 422, () => yaml(filled("x: |\n", " a\n", ""))),
   work("protobuf: empty containers", 422, () =>

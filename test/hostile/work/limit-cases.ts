@@ -55,10 +55,17 @@ export const limitCases: readonly WorkCase[] = [
   work("limit: a pod that fits only as protobuf", 201, () =>
     post(pods, pod("l9", {}, { containers: list(8_000, (i) => ({ name: `c${i}`, image: "i" })) })),
   ),
+  work("limit: the largest pod on the main thread", 201, () =>
+    post(pods, pod("l11", {}, { containers: list(1_300, (i) => ({ name: `c${i}`, image: "i" })) })),
+  ),
+  work("limit: a pod's labels", 201, () =>
+    post(pods, { ...pod("l12", {}), metadata: { name: "l12", labels: map(130_000, "") } }),
+  ),
   work("limit: a pod that defaults make too large", 413, () =>
     post(pods, pod("l10", {}, { containers: list(300_000, () => ({})) })),
   ),
   work("list: YAML on the main thread", 200, () => listOf("small-yaml", 950, "application/yaml")),
+  work("list: YAML just below the worker's threshold", 200, () => listOf("inline-yaml", 800, "application/yaml")),
   work("list: YAML on a worker", 200, () => listOf("yaml", 2_400, "application/yaml")),
   work("list: a table of large objects", 200, () => listOf("table", 20_000, table)),
   work("list: a watch as a table", 200, () =>

@@ -9,7 +9,7 @@ import { objectKey, storeKey } from "./keys.ts";
 import { ReadBarrier } from "./read-barrier.ts";
 import { withLeader } from "./store-failures.ts";
 import { ResourceForm, type FieldsOf, type MessageOf, type StoredObject, type TransformerOf } from "./stored-object.ts";
-import type { DecodeForeign } from "./stored-form.ts";
+import type { ConvertElsewhere, DecodeForeign } from "./stored-form.ts";
 import type { LoadProgress, ObjectKey, StoredResource } from "./types.ts";
 import { ScanTurns } from "./scan-turns.ts";
 import { WatchCache } from "./watch-cache.ts";
@@ -25,6 +25,7 @@ export interface CachesParts {
   readonly messageOf: MessageOf;
   readonly transformerOf?: TransformerOf | undefined;
   readonly decodeForeign: DecodeForeign | undefined;
+  readonly convertElsewhere: ConvertElsewhere | undefined;
   /** The fields by which a resource's watchers are indexed, such as `spec.nodeName` for pods. */
   readonly indexedFields: (resource: StoredResource) => readonly string[];
   readonly ringLimits?: EventRingLimits;
@@ -93,6 +94,7 @@ export class Caches {
     const form = new ResourceForm(resource, {
       transformerOf: this.#parts.transformerOf,
       decodeForeign: this.#parts.decodeForeign,
+      convertElsewhere: this.#parts.convertElsewhere,
       fieldsOf: this.#parts.fieldsOf,
       messageOf: this.#parts.messageOf,
       decoded: this.#decoded,
@@ -182,7 +184,9 @@ export class Caches {
       if (await cache.waitFor(revision, freshWaitMs)) return cache.get(key);
     }
     const range = await this.reading(() => this.store.get(storeKey(cache.form.resource, key)));
-    return range.rows[0] === undefined ? undefined : this.read(cache, range.rows[0]);
+    const object = range.rows[0] && this.read(cache, range.rows[0]);
+    await object?.convertAhead();
+    return object;
   }
 
   /** Whether the store has to serve a read that is "not older than `revision`", because the cache is cold. */

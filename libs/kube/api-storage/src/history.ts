@@ -70,6 +70,7 @@ function lacksPrevious({ kind, row, previous }: StoreEvent): boolean {
  * Converts a store event to a cache event.
  *
  * @param known the object's previous state if the caller has it; otherwise it is read from the event
+ * @param read the object that the event puts, if the caller has read it
  * @returns undefined for a key of another resource, and for the deletion of an unknown object
  */
 export function readChange(
@@ -77,13 +78,14 @@ export function readChange(
   event: StoreEvent,
   known: StoredObject | undefined,
   atMs: number,
+  read?: StoredObject,
 ): CacheEvent | undefined {
   const key = objectKey(form.resource, event.row.key);
   if (key === undefined) return undefined;
   const before = event.previous;
   const previous = known ?? (before === undefined ? undefined : form.read(key, before.value, before.modRevision));
   const revision = event.row.modRevision;
-  const current = event.kind === "put" ? form.read(key, event.row.value, revision) : undefined;
+  const current = event.kind === "put" ? (read ?? form.read(key, event.row.value, revision)) : undefined;
   return current === undefined && previous === undefined
     ? undefined
     : new CacheEvent({ revision, current, previous, atMs });

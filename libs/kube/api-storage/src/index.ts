@@ -4,7 +4,16 @@ export type { StorageFailure } from "./errors.ts";
 export { storeKey } from "./keys.ts";
 export { openResourceStore } from "./resource-store.ts";
 export type { ResourceStoreOptions } from "./resource-store.ts";
-export { parseMetadata, selectableOutline, uidOf } from "./stored-form.ts";
+export {
+  type ConvertElsewhere,
+  type EncodedBytes,
+  parseMetadata,
+  readForeign,
+  selectableOutline,
+  uidOf,
+} from "./stored-form.ts";
+export { parseInStages } from "./staged-json.ts";
+export { objectInStages } from "./stored-object.ts";
 export type * from "./types.ts";
 export { followResource, type ResourceFollower } from "./follow-resource.ts";
 export { isCorruptRow, isReadable } from "./readable.ts";

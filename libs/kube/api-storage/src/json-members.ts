@@ -80,31 +80,31 @@ const [openingPart, closingPart, commaPart] = [utf8("{"), utf8("}"), utf8(",")];
 const payloadNames = [utf8('"data"'), utf8('"binaryData"')];
 
 /** Consumes `byte`, and returns the offset of the next token. */
-function expect(bytes: Uint8Array, at: number, byte: number): number {
+export function expect(bytes: Uint8Array, at: number, byte: number): number {
   if (bytes[at] !== byte) throw new Error(`no "${String.fromCharCode(byte)}" at byte ${at} of the JSON`);
   return skipSpace(bytes, at + 1);
 }
 
-function skipSpace(bytes: Uint8Array, from: number): number {
+export function skipSpace(bytes: Uint8Array, from: number): number {
   let at = from;
   while ((bytes[at] ?? space + 1) <= space) at += 1;
   return at;
 }
 
-function endOf(bytes: Uint8Array, start: number): number {
+export function endOf(bytes: Uint8Array, start: number): number {
   const first = bytes[start];
   if (first === quote) return stringEnd(bytes, start);
   if (first === openingBrace || first === openingBracket) return nestedEnd(bytes, start);
   let at = start;
   for (; at < bytes.length; at++) {
     const byte = bytes[at] as number;
-    if (byte === comma || byte === closingBrace || byte <= space) break;
+    if (byte === comma || byte === closingBrace || byte === closingBracket || byte <= space) break;
   }
   if (at === start) throw new Error(`no value at byte ${at} of the JSON`);
   return at;
 }
 
-function stringEnd(bytes: Uint8Array, start: number): number {
+export function stringEnd(bytes: Uint8Array, start: number): number {
   if (bytes[start] !== quote) throw new Error(`no string at byte ${start} of the JSON`);
   for (let at = start + 1; at < bytes.length; at++) {
     const byte = bytes[at];
@@ -114,9 +114,18 @@ function stringEnd(bytes: Uint8Array, start: number): number {
   throw new Error(`the string at byte ${start} of the JSON has no end`);
 }
 
-/** Counts braces and brackets together, which is enough because they nest correctly in well-formed JSON. */
 function nestedEnd(bytes: Uint8Array, start: number): number {
-  const { length } = bytes;
+  const end = nestedEndBefore(bytes, start, bytes.length);
+  if (end === undefined) throw new Error(`what starts at byte ${start} of the JSON has no end`);
+  return end;
+}
+
+/**
+ * Counts braces and brackets together, which is enough because they nest correctly in well-formed JSON.
+ * @returns undefined if the object or list does not end before `limit`
+ */
+export function nestedEndBefore(bytes: Uint8Array, start: number, limit: number): number | undefined {
+  const length = Math.min(bytes.length, limit);
   let depth = 0;
   for (let at = start; at < length; at++) {
     const byte = bytes[at];
@@ -126,7 +135,7 @@ function nestedEnd(bytes: Uint8Array, start: number): number {
     } else if (byte === openingBrace || byte === openingBracket) depth += 1;
     else if ((byte === closingBrace || byte === closingBracket) && --depth === 0) return at + 1;
   }
-  throw new Error(`what starts at byte ${start} of the JSON has no end`);
+  return undefined;
 }
 
 function isSame(bytes: Uint8Array, start: number, end: number, name: Uint8Array): boolean {

@@ -144,7 +144,7 @@ async function fromCache(
   for (let at = start; at < all.length; at++) {
     const object = all[at] as StoredObject;
     if (name !== undefined && object.name !== name) continue;
-    if (mustPause(object)) await caches.scanTurns.next();
+    if (mustPause(object)) await pauseBefore(caches, selection, object);
     if (!selects(selection, object)) continue;
     items.push(object);
     if (items.length === limit) return result(items, page, revision, all.length - at - 1);
@@ -182,13 +182,22 @@ async function fromStore(caches: Caches, cache: WatchCache, page: Page, revision
       startAfter = row.key;
       if (objectKey(resource, row.key) === undefined) continue;
       const object = caches.read(cache, row);
-      if (mustPause(object)) await caches.scanTurns.next();
+      const converted = object.convertAhead();
+      if (converted !== undefined) await converted;
+      if (mustPause(object)) await pauseBefore(caches, selection, object);
       if (!selects(selection, object)) continue;
       items.push(object);
       if (items.length === limit) return result(items, page, revision, range.count - at - 1);
     }
     if (!range.more || range.rows.length === 0) return result(items, page, revision, 0);
   }
+}
+
+/** An object with very many labels always ends a slice, and they take slices of their own. */
+async function pauseBefore({ scanTurns }: Caches, { labelSelector }: Selection, object: StoredObject): Promise<void> {
+  await scanTurns.next();
+  if (labelSelector === undefined || labelSelector.matchesEverything === true) return;
+  for (const _ of object.prepareLabels()) await scanTurns.next();
 }
 
 /** @param remaining the number of keys after the last item, whether or not the selectors match them */

@@ -42,6 +42,8 @@ export async function loadState(options: LoadOptions): Promise<{ revision: numbe
       const key = objectKey(form.resource, row.key);
       if (key === undefined) continue;
       const object = form.read(key, row.value, row.modRevision);
+      const converted = object.convertAhead();
+      if (converted !== undefined) await converted;
       objects.set(object);
       if (options.prepares) object.prepare();
     }

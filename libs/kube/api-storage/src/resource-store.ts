@@ -11,7 +11,7 @@ import { SharedLeases } from "./leases.ts";
 import { SharedReserve } from "./shared-reserve.ts";
 import { listObjects } from "./lists.ts";
 import { readPoint } from "./resource-version.ts";
-import type { DecodeForeign } from "./stored-form.ts";
+import type { ConvertElsewhere, DecodeForeign } from "./stored-form.ts";
 import type { FieldsOf, MessageOf, TransformerOf } from "./stored-object.ts";
 import type { EncodeForeign, PreparedObject } from "./stored-values.ts";
 import type {
@@ -47,6 +47,8 @@ export interface ResourceStoreOptions {
   readonly messageOf?: MessageOf;
   /** Decodes values that Kubernetes wrote. Without it, protobuf values are "corrupt". */
   readonly decodeForeign?: DecodeForeign;
+  /** For large protobuf rows. Default: they are converted on this thread. */
+  readonly convertElsewhere?: ConvertElsewhere;
   /** For an object whose JSON is too large for the store. It needs `decodeForeign`. */
   readonly encodeForeign?: EncodeForeign;
   /** Default: values are stored as plaintext. */
@@ -81,6 +83,7 @@ class CachedResourceStore implements ResourceStore {
       messageOf: options.messageOf ?? noMessage,
       transformerOf: options.transformerOf,
       decodeForeign: options.decodeForeign,
+      convertElsewhere: options.convertElsewhere,
       indexedFields: (resource) => indexedFields[resource.storagePrefix] ?? [],
       onTrouble: options.onTrouble ?? (() => undefined),
       onLoading: options.onLoading ?? (() => undefined),

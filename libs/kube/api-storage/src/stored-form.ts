@@ -24,6 +24,9 @@ export type DecodeForeign = (body: Uint8Array) => {
   readonly object: JsonObject;
 };
 
+/** Runs `readForeign` on another thread. */
+export type ConvertElsewhere = (resource: StoredResource, value: Uint8Array, revision: number) => Promise<EncodedBytes>;
+
 /** One version of an object, as it is sent to clients. */
 export interface EncodedBytes {
   readonly bytes: Uint8Array;
@@ -76,11 +79,23 @@ export function readStored(options: {
     return { bytes: splice(value, head.length, revision), tailOffset: head.length };
   }
   if (options.decodeForeign === undefined) {
-    if (startsWith(value, protobufMagic, 0)) throw new Error("stored as protobuf, which is not read here");
+    if (isProtobufRow(value)) throw new Error("stored as protobuf, which is not read here");
     return encodeVersion(resource, parseObject(value), revision);
   }
-  const { apiVersion, kind, object } = options.decodeForeign(value);
+  return readForeign(resource, options.decodeForeign(value), revision);
+}
+
+/** The bytes for clients of a value in another form. */
+export function readForeign(
+  resource: StoredResource,
+  { apiVersion, kind, object }: ReturnType<DecodeForeign>,
+  revision: number,
+): EncodedBytes {
   return encodeVersion(resource, { ...object, apiVersion, kind }, revision);
+}
+
+export function isProtobufRow(value: Uint8Array): boolean {
+  return startsWith(value, protobufMagic, 0);
 }
 
 export function isOwnForm(value: Uint8Array, head: Uint8Array): boolean {
@@ -90,7 +105,7 @@ export function isOwnForm(value: Uint8Array, head: Uint8Array): boolean {
 /** Whether a value of another API server names this apiVersion. Its JSON and its protobuf envelope both begin with it. */
 export function namesVersion(value: Uint8Array, apiVersion: string): boolean {
   const start = Buffer.from(value.buffer, value.byteOffset, Math.min(value.length, typeMetaBytesMax));
-  return startsWith(value, protobufMagic, 0)
+  return isProtobufRow(value)
     ? start.includes(`\n${String.fromCharCode(apiVersion.length)}${apiVersion}`)
     : start.includes(`"apiVersion":"${apiVersion}"`);
 }
@@ -111,9 +126,8 @@ export function withRevision({ bytes, tailOffset }: EncodedBytes, from: number, 
  * @returns undefined if there are no labels
  * @throws Error if the metadata is malformed
  */
-export function labelsText({ bytes, tailOffset }: EncodedBytes): string | undefined {
-  const value = memberOf(bytes, tailOffset + metadataStart.length - 1, labelsName);
-  return value === undefined ? undefined : utf8TextStrict(value);
+export function labelsJson({ bytes, tailOffset }: EncodedBytes): Uint8Array | undefined {
+  return memberOf(bytes, tailOffset + metadataStart.length - 1, labelsName);
 }
 
 /** Reads `metadata.uid` without parsing the rest. */

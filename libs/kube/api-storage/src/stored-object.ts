@@ -1,6 +1,7 @@
 // One version of an object in the cache. It holds the bytes for clients, and its labels and selector fields once they
 // have been needed. Decoded objects are large, so `DecodedObjects` bounds them.
-import { utf8, utf8Text } from "@triarch/base";
+import type { Stages } from "@triarch/api";
+import { utf8, utf8Text, utf8TextStrict } from "@triarch/base";
 import { KmsError, type Transformer } from "@triarch/encryption";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import type { DecodedObjects } from "./decoded-objects.ts";
@@ -10,18 +11,21 @@ import {
   encodeVersion,
   headText,
   isOwnForm,
-  labelsText,
+  isProtobufRow,
+  labelsJson,
   namesVersion,
   parseObject,
   readStored,
   selectableOutline,
   withRevision,
+  type ConvertElsewhere,
   type DecodeForeign,
   type EncodedBytes,
 } from "./stored-form.ts";
 import type { KeptMessage, KeptMessages } from "./kept-messages.ts";
 import { outlineOf } from "./json-members.ts";
 import { storeKey } from "./keys.ts";
+import { jsonSliceBytes, parseInStages } from "./staged-json.ts";
 import { PreparedObject } from "./stored-values.ts";
 import type { EncodedObject, ObjectKey, Selection, SelectorValues, StoredResource } from "./types.ts";
 
@@ -38,12 +42,16 @@ const sharedLabelsMax = 4_096;
 /** Longer label sets are not interned. */
 const sharedLabelsLengthMax = 4_096;
 
+/** A shorter protobuf row is converted in a few tens of milliseconds at most. */
+export const convertedAheadBytesMin = 256 * 1024;
+
 /** The codec that all objects of one resource share. It decodes their bytes and extracts their selector fields. */
 export class ResourceForm {
   readonly resource: StoredResource;
   readonly #transformer: Transformer | undefined;
   readonly #head: Uint8Array;
   readonly #decodeForeign: DecodeForeign | undefined;
+  readonly #convertElsewhere: ConvertElsewhere | undefined;
   readonly #fieldsOf: FieldsOf;
   readonly #messageOf: MessageOf;
   readonly #decoded: DecodedObjects;
@@ -55,6 +63,7 @@ export class ResourceForm {
     parts: {
       readonly transformerOf?: TransformerOf | undefined;
       readonly decodeForeign: DecodeForeign | undefined;
+      readonly convertElsewhere?: ConvertElsewhere | undefined;
       readonly fieldsOf: FieldsOf;
       readonly messageOf: MessageOf;
       readonly decoded: DecodedObjects;
@@ -65,6 +74,7 @@ export class ResourceForm {
     this.#transformer = parts.transformerOf?.(resource);
     this.#head = utf8(headText(apiVersionOf(resource), resource.kind));
     this.#decodeForeign = parts.decodeForeign;
+    this.#convertElsewhere = parts.convertElsewhere;
     this.#fieldsOf = parts.fieldsOf;
     this.#messageOf = parts.messageOf;
     this.#decoded = parts.decoded;
@@ -93,6 +103,13 @@ export class ResourceForm {
     } catch (error) {
       return this.#corrupt(key, error);
     }
+  }
+
+  /** @returns undefined if the row is not worth another thread */
+  convertElsewhere({ value }: ForeignValue, revision: number): Promise<EncodedBytes> | undefined {
+    const isLarge =
+      value.length >= convertedAheadBytesMin && this.resource.custom === undefined && isProtobufRow(value);
+    return isLarge ? this.#convertElsewhere?.(this.resource, value, revision) : undefined;
   }
 
   #bytesOf(value: Uint8Array, revision: number): EncodedBytes | ForeignValue {
@@ -149,6 +166,18 @@ export class ResourceForm {
     }
   }
 
+  *decodeInStages(holder: StoredObject, bytes: Uint8Array): Stages<JsonObject> {
+    try {
+      return (yield* parseInStages(bytes)) as JsonObject;
+    } catch (error) {
+      throw this.#corrupt(holder, error);
+    }
+  }
+
+  keepDecoded(holder: StoredObject): void {
+    this.#decoded.add(holder);
+  }
+
   forgetDecoded(holder: StoredObject): void {
     this.#decoded.remove(holder);
   }
@@ -163,8 +192,8 @@ export class ResourceForm {
 
   labelsOf(key: ObjectKey, encoded: EncodedBytes): SelectorValues {
     try {
-      const text = labelsText(encoded);
-      return text === undefined ? noValues : this.#labels.of(text);
+      const json = labelsJson(encoded);
+      return json === undefined ? noValues : this.#labels.of(utf8TextStrict(json));
     } catch (error) {
       throw this.#corrupt(key, error);
     }
@@ -240,6 +269,25 @@ export class StoredObject implements EncodedObject {
     return this.#content;
   }
 
+  /**
+   * Converts a large protobuf row on another thread. If that fails, the first use converts it here and reports any error.
+   * @returns undefined if there is nothing to wait for; the promise never rejects
+   */
+  convertAhead(): Promise<void> | undefined {
+    if (!(this.#content instanceof ForeignValue)) return undefined;
+    return this.#form.convertElsewhere(this.#content, this.modRevision)?.then(
+      (encoded) => {
+        if (this.#content instanceof ForeignValue) this.#content = encoded;
+      },
+      () => undefined,
+    );
+  }
+
+  /** Whether the row has not been converted yet. */
+  get isForeign(): boolean {
+    return this.#content instanceof ForeignValue;
+  }
+
   get sizeBytes(): number {
     return this.#encoded instanceof StorageError ? 0 : this.#encoded.bytes.length;
   }
@@ -269,6 +317,30 @@ export class StoredObject implements EncodedObject {
   object(): JsonObject {
     this.#decoded ??= this.#form.decode(this, this.#bytes().bytes);
     return this.#decoded;
+  }
+
+  *objectInStages(): Stages<JsonObject> {
+    if (this.#decoded !== undefined || this.sizeBytes <= jsonSliceBytes) return this.object();
+    return this.#keep(yield* this.#form.decodeInStages(this, this.#bytes().bytes));
+  }
+
+  /** Another caller may have decoded the object meanwhile. */
+  #keep(object: JsonObject): JsonObject {
+    if (this.#decoded !== undefined) return this.#decoded;
+    this.#form.keepDecoded(this);
+    this.#decoded = object;
+    return object;
+  }
+
+  /** Parses long labels ahead of `labels`. */
+  *prepareLabels(): Stages<void> {
+    if (this.#labels !== undefined || this.sizeBytes <= jsonSliceBytes) return;
+    try {
+      const json = labelsJson(this.#bytes());
+      if (json !== undefined && json.length > jsonSliceBytes) this.#labels = valuesOf(yield* parseInStages(json));
+    } catch {
+      // The error is thrown again when a caller requests them.
+    }
   }
 
   labels(): SelectorValues {
@@ -329,6 +401,11 @@ export class StoredObject implements EncodedObject {
     if (this.#encoded instanceof StorageError) throw this.#encoded;
     return this.#encoded;
   }
+}
+
+/** `item.object()`, in slices if the object is large and has not been decoded. */
+export function* objectInStages(item: EncodedObject): Stages<JsonObject> {
+  return item instanceof StoredObject ? yield* item.objectInStages() : item.object();
 }
 
 /** Interns label sets by their JSON, so that the pods of one ReplicaSet share one object. */

@@ -7,6 +7,7 @@
 import { assert, type Clock, nextBackoffMs, type Timer, type Timers } from "@triarch/base";
 import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server";
 import type { ClientWatch } from "./client-watch.ts";
+import { ConvertingWatch, type ReadRows } from "./converting-watch.ts";
 import { StorageError } from "./errors.ts";
 import { EventRing, type EventRingLimits } from "./event-ring.ts";
 import { readChange, readHistory } from "./history.ts";
@@ -257,25 +258,28 @@ export class WatchCache {
   /** @returns why the store ended the watch, or undefined if the cache closed it */
   #follow(signal: AbortSignal): Promise<StoreFailure | undefined> {
     return new Promise((resolve) => {
+      const converting = new ConvertingWatch(this.form, (events, read) => this.#take(events, read));
       const abort = (): void => {
         watch.close();
+        converting.close();
         resolve(undefined);
       };
       const watch = this.#parts.store.watch(keyPrefix(this.form.resource), this.#revision + 1, {
         // The cache has each object's previous state.
         omitsPrevious: true,
-        onEvents: (events) => this.#take(events),
-        onProgress: (revision) => this.#advance(revision),
-        onEnd: (failure) => {
-          signal.removeEventListener("abort", abort);
-          resolve(failure);
-        },
+        onEvents: (events) => converting.onEvents(events),
+        onProgress: (revision) => converting.inOrder(() => this.#advance(revision)),
+        onEnd: (failure) =>
+          converting.inOrder(() => {
+            signal.removeEventListener("abort", abort);
+            resolve(failure);
+          }),
       });
       signal.addEventListener("abort", abort, { once: true });
     });
   }
 
-  #take(events: readonly StoreEvent[]): void {
+  #take(events: readonly StoreEvent[], read?: ReadRows): void {
     const touched = new Set<ClientWatch>();
     const atMs = this.#parts.clock.monotonicMs();
     let revision = this.#revision;
@@ -284,7 +288,7 @@ export class WatchCache {
       revision = event.row.modRevision;
       const key = objectKey(this.form.resource, event.row.key);
       if (key === undefined) continue;
-      const change = readChange(this.form, event, this.#objects.get(key), atMs);
+      const change = readChange(this.form, event, this.#objects.get(key), atMs, read?.get(event));
       if (change === undefined) continue;
       if (change.current === undefined) this.#objects.remove(key);
       else this.#objects.set(change.current);

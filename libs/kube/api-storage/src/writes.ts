@@ -3,7 +3,7 @@
 // it has confirmed that the object it decided on was fresh.
 import type { JsonObject } from "@triarch/apimachinery";
 import { StoreError, type StoreClient, type WriteOutcome } from "@triarch/etcd-server";
-import type { Caches } from "./caches.ts";
+import { type Caches, freshWaitMs } from "./caches.ts";
 import { StorageError } from "./errors.ts";
 import { writeFenced } from "./fence.ts";
 import { storeKey } from "./keys.ts";
@@ -12,7 +12,7 @@ import type { SharedReserve } from "./shared-reserve.ts";
 import { accountFor, accountOf, reserveFor } from "./space-reserve.ts";
 import { uidOf } from "./stored-form.ts";
 import { type EncodeForeign, isSameObject, PreparedObject, storedValues } from "./stored-values.ts";
-import type { StoredObject } from "./stored-object.ts";
+import { convertedAheadBytesMin, type StoredObject } from "./stored-object.ts";
 import type {
   Change,
   Decide,
@@ -87,6 +87,7 @@ export async function updateObject(
     if ("object" in written) return written;
     const row = written.conflict.current;
     seen = { object: row === undefined ? undefined : parts.caches.read(cache, row), isFresh: true };
+    await seen.object?.convertAhead();
   }
   throw new StorageError({ code: "conflict" });
 }
@@ -236,8 +237,17 @@ async function putValue(
     parts.caches.writing(() => sendOrUseReserve({ key: storedKey, value, expectedModRevision, guard })),
   );
   if (outcome.kind === "conflict") return { conflict: outcome };
-  const cached = cache.get(key);
-  return { object: cached?.modRevision === outcome.revision ? cached : cache.form.read(key, value, outcome.revision) };
+  const cached = (): StoredObject | undefined => {
+    const found = cache.get(key);
+    return found?.modRevision === outcome.revision ? found : undefined;
+  };
+  const object = cached() ?? cache.form.read(key, value, outcome.revision);
+  if (value.length < convertedAheadBytesMin || !object.isForeign) return { object };
+  // The cache is converting the same row. The client's next request should also find there that the object is large.
+  if (cache.problem === undefined) await cache.waitFor(outcome.revision, freshWaitMs);
+  const written = cached() ?? object;
+  await written.convertAhead();
+  return { object: written };
 }
 
 type PutRequest = Omit<Parameters<StoreClient["put"]>[0], "leaseId">;

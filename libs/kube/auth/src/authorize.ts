@@ -59,7 +59,9 @@ export function isUnruled(user: UserInfo, attributes: RequestAttributes, graph?:
 export function builtInReason(user: UserInfo, attributes: RequestAttributes): string {
   const subjects = [
     { kind: "User", name: user.name, rules: userRules.get(user.name) ?? [] },
-    ...user.groups.map((name) => ({ kind: "Group", name, rules: groupRules.get(name) ?? [] })),
+    ...user.groups
+      .filter((name) => groupRules.has(name))
+      .map((name) => ({ kind: "Group", name, rules: groupRules.get(name) ?? [] })),
   ];
   for (const { kind, name, rules } of subjects) {
     const rule = rules.find((candidate) => ruleAllows(candidate, attributes));

@@ -37,8 +37,10 @@ export function limitRanger(store: ResourceStore): AdmissionPlugin {
 
   const validate = async (request: AdmissionRequest, object: JsonObject): Promise<void> => {
     const ofPod = request.resource.resource === "pods";
+    const read = { spec: object["spec"] };
     for (const limits of await limitsIn(request.namespace)) {
-      const found = [...new Set(ofPod ? podViolations(typed(object), limits) : claimViolations(typed(object), limits))];
+      if (request.pause !== undefined) await request.pause();
+      const found = [...new Set(ofPod ? podViolations(typed(read), limits) : claimViolations(typed(read), limits))];
       if (found.length > 0)
         throw forbiddenError(request, object, found.length === 1 ? found.join() : `[${found.join(", ")}]`);
     }

@@ -101,7 +101,12 @@ export function admissionPlugins(platform: Platform, options: PluginOptions): Ad
   const { store, rng, clock, authorizer, roles, makeDefault, webhooks: client, newUid } = options;
   const { customResources, settings, staticObjects } = options;
   const namespaces = namespaceLookup(store);
-  const sources = { configured: storedConfiguration(store), params: storedParams(options), staticObjects, namespaces };
+  const sources = {
+    configured: storedConfiguration(store),
+    params: storedParams({ ...options, platform }),
+    staticObjects,
+    namespaces,
+  };
   const dynamicOptions = { ...sources, client, authorizer, newUid };
   const before = [
     namespaceLifecycle(namespaces),

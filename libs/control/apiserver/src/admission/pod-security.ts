@@ -83,7 +83,7 @@ export function podSecurity(
     if (exemption !== undefined) return void request.auditAnnotations?.set(`${auditPrefix}exempt`, exemption);
     const namespace = assertFound(await namespaces.get(request.namespace), request.namespace);
     const { policy } = namespacePolicy(mapAt(namespace, "labels"), defaults);
-    evaluate(request, pod, policy, use !== "template");
+    await evaluate(request, pod, policy, use !== "template");
     if (use === "update" || policy.enforce.level === "privileged") return;
     const violation = await discoveredClassViolation(store, pod);
     if (violation === undefined) return;
@@ -141,7 +141,12 @@ export function podSecurity(
 }
 
 /** @throws StatusError 403 for a pod */
-function evaluate(request: WriteAdmission, pod: JsonObject, policy: NamespacePolicy, enforces: boolean): void {
+async function evaluate(
+  request: WriteAdmission,
+  pod: JsonObject,
+  policy: NamespacePolicy,
+  enforces: boolean,
+): Promise<void> {
   if (isPrivileged(policy)) return;
   const subject = subjectOf(typed<PodSpec>(objectAt(pod, "spec") ?? {}), mapAt(pod, "annotations"));
   const { enforce, audit, warn } = policy;
@@ -151,11 +156,13 @@ function evaluate(request: WriteAdmission, pod: JsonObject, policy: NamespacePol
     const text = `would violate PodSecurity "${levelVersionText(audit)}": ${detailText(audited)}`;
     request.auditAnnotations?.set(`${auditPrefix}audit-violations`, text);
   }
+  if (request.pause !== undefined) await request.pause();
   const denied = enforces ? violations(subject, enforce) : [];
   if (denied.length > 0) {
     const why = `violates PodSecurity "${levelVersionText(enforce)}": ${detailText(denied)}`;
     throw new StatusError(forbiddenRequest(request.resource, nameOf(pod), why));
   }
+  if (request.pause !== undefined) await request.pause();
   const found = violations(subject, warn);
   if (found.length === 0) return;
   request.warnings.push(`would violate PodSecurity "${levelVersionText(warn)}": ${detailText(found)}`);

@@ -47,7 +47,7 @@ export function serviceAccounts(platform: Platform, options: ServiceAccountsOpti
       spec["serviceAccount"] = spec["serviceAccountName"];
       const account = await accountOf(platform, options, request, textAt(spec, "serviceAccountName"));
       if (listAt(spec, "containers").length > unpausedContainersMax) await yieldToOthers(platform);
-      if (mountsToken(spec, account)) mountToken(spec, options.rng);
+      if (mountsToken(spec, account)) await mountToken(spec, options.rng, request.pause);
       if (listAt(spec, "imagePullSecrets").length === 0) takePullSecrets(spec, account);
     },
   };
@@ -79,7 +79,7 @@ function mountsToken(spec: JsonObject, account: JsonObject): boolean {
 }
 
 /** Mounts the token in each container that has no mount at that path. An existing token volume is reused. */
-function mountToken(spec: MutableObject, rng: Rng): void {
+async function mountToken(spec: MutableObject, rng: Rng, pause: CreateAdmission["pause"]): Promise<void> {
   const volumes = listAt(spec, "volumes").filter(isObject);
   const given = volumes.find((volume) => textAt(volume, "name").startsWith(tokenVolumePrefix));
   const names = new Set(volumes.map((volume) => textAt(volume, "name")));
@@ -87,6 +87,8 @@ function mountToken(spec: MutableObject, rng: Rng): void {
   let isNeeded = false;
   for (const list of ["initContainers", "containers"]) {
     for (const container of listAt(spec, list).filter(isObject) as MutableObject[]) {
+      const paused = pause?.();
+      if (paused !== undefined) await paused;
       const mounts = listAt(container, "volumeMounts");
       if (mounts.some((mount) => isObject(mount) && textAt(mount, "mountPath") === mountPath)) continue;
       const added = { name: volumeName, readOnly: true, mountPath };

@@ -5,7 +5,7 @@ import { utf8Text } from "@triarch/base";
 import { type ApiResponse, wholeBody } from "../request/response.ts";
 import type { RawRequest } from "../request/raw-request.ts";
 import { readYaml } from "../codec/yaml.ts";
-import { inlineYamlBytesMax, parsedYamlBody } from "../codec/yaml-thread.ts";
+import { isInlineYaml, parsedYamlBody } from "../codec/yaml-thread.ts";
 
 /** Larger bodies and streamed lists are omitted, and the event is annotated with `audit.k8s.io/truncated`. */
 const bodyBytesMax = 1024 * 1024;
@@ -26,8 +26,9 @@ export function responseObject(response: ApiResponse): ShownObject {
   const { body } = response;
   const isTruncated = (typeof body === "object" && "parts" in body) || body.length > bodyBytesMax;
   if (isTruncated) return { object: undefined, isTruncated };
-  const object = documentOf(wholeBody(body));
-  return { object, isTruncated: object === undefined && body.length > inlineYamlBytesMax };
+  const bytes = wholeBody(body);
+  const object = documentOf(bytes);
+  return { object, isTruncated: object === undefined && !isInlineYaml(bytes) };
 }
 
 /** Status codes whose messages may quote the request body. */
@@ -70,7 +71,7 @@ function documentOf(body: Uint8Array): JsonValue | undefined {
     if (isProtobuf(body)) return decodeProtobuf(body, undefined, documentValuesMax).object;
     const text = utf8Text(body);
     if (/^\s*[[{]/.test(text)) return parseJson(text, { findDuplicates: false }).value;
-    return body.length <= inlineYamlBytesMax ? readYaml(text).value : parsedYamlBody(body);
+    return isInlineYaml(body) ? readYaml(text).value : parsedYamlBody(body);
   } catch {
     return undefined;
   }

@@ -16,8 +16,10 @@ import { yamlBodyText } from "./body-text.ts";
 import { readYaml, YamlError, type YamlText } from "./yaml.ts";
 import type { YamlOutcome } from "./yaml-worker.ts";
 
-/** Bodies up to this size are parsed on the calling thread. */
-export const inlineYamlBytesMax = 16 * 1024;
+/** A body within both bounds is parsed on the calling thread. An ordinary manifest has a separator in ten bytes. */
+const inlineYamlBytesMax = 16 * 1024;
+const inlineYamlSeparatorsMax = 3_000;
+const separators: ReadonlySet<number> = new Set(Buffer.from("\n\r,:?-[{"));
 /** Maximum bodies queued for the thread, in total and per user. Further requests get 429. */
 const waitingMax = 64;
 const waitingPerUserMax = 16;
@@ -93,9 +95,18 @@ const threadOf = perPlatform((platform) => new YamlThread(platform));
 /** Kept as long as the request is, so that the audit log need not parse its body again. */
 const parsedBodies = new WeakMap<Uint8Array, () => JsonValue>();
 
+/** The cost of parsing follows the number of nodes, each of which needs a separator. */
+export function isInlineYaml(body: Uint8Array): boolean {
+  if (body.length <= inlineYamlSeparatorsMax) return true;
+  if (body.length > inlineYamlBytesMax) return false;
+  let count = 0;
+  for (const byte of body) if (separators.has(byte)) count += 1;
+  return count <= inlineYamlSeparatorsMax;
+}
+
 /** @throws YamlError; StatusError 400 | 413 | 429 */
 export async function readYamlBody(platform: Platform, request: YamlRequest): Promise<YamlText> {
-  if (request.body.length <= inlineYamlBytesMax) return readYaml(yamlBodyText(request.body));
+  if (isInlineYaml(request.body)) return readYaml(yamlBodyText(request.body));
   // A thread for large objects parses its own bodies.
   const outcome: YamlOutcome = areWorkLimitsRaised()
     ? { kind: "parsed", yaml: readYaml(yamlBodyText(request.body)) }

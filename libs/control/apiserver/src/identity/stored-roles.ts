@@ -25,8 +25,13 @@ export interface StoredRoles {
   readonly rulesOf: (role: RoleRef, namespace: string) => readonly PolicyRule[] | undefined;
 }
 
-/** The rules of each role that a subject is bound to, keyed by `subjectKey`. Joining them would cost subjects × rules. */
-type Grants = ReadonlyMap<string, ReadonlySet<readonly PolicyRule[]>>;
+/** The rules of each role that a subject is bound to, by kind and name. Joining them would cost subjects × rules. */
+type Grants = Readonly<Record<SubjectKey["kind"], Map<string, Set<readonly PolicyRule[]>>>>;
+
+interface SubjectKey {
+  readonly kind: "User" | "Group";
+  readonly name: string;
+}
 
 export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "peekedState">): StoredRoles {
   const kinds = (["roles", "clusterroles", "rolebindings", "clusterrolebindings"] as const).map((name) =>
@@ -78,12 +83,12 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     forgetWhatChanged();
     const known = grantsByNamespace.get(namespace);
     if (known !== undefined) return known;
-    const grants = new Map<string, Set<readonly PolicyRule[]>>();
+    const grants: Grants = { User: new Map(), Group: new Map() };
     const all = namespace === "" ? store.peekAll(clusterBindings, "") : store.peekAll(bindings, namespace);
     for (const { subjects, roleRef } of all.flatMap((binding) => readBinding(binding) ?? [])) {
       const rules = rulesOf(roleRef, namespace);
       if (rules === undefined) continue;
-      for (const subject of subjects) grants.set(subject, (grants.get(subject) ?? new Set()).add(rules));
+      for (const { kind, name } of subjects) grants[kind].set(name, (grants[kind].get(name) ?? new Set()).add(rules));
     }
     // Clients can name nonexistent namespaces, so only namespaces with bindings are cached.
     if (all.length > 0) grantsByNamespace.set(namespace, grants);
@@ -91,11 +96,14 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
   };
 
   const rulesFor = (user: UserInfo, namespace: string): readonly PolicyRule[] => {
-    const keys = [subjectKey("User", user.name), ...user.groups.map((name) => subjectKey("Group", name))];
-    const places = namespace === "" ? [""] : ["", namespace];
-    const grantedBy = (grants: Grants): (readonly PolicyRule[])[] =>
-      keys.flatMap((key) => [...(grants.get(key) ?? [])]);
-    return joined(places.map(grantsIn).flatMap(grantedBy));
+    const lists: (readonly PolicyRule[])[] = [];
+    for (const place of namespace === "" ? [""] : ["", namespace]) {
+      const { User: users, Group: groups } = grantsIn(place);
+      for (const rules of users.get(user.name) ?? []) lists.push(rules);
+      // A review can name very many groups, so nothing is allocated for one without a binding.
+      for (const name of user.groups) groups.get(name)?.forEach((rules) => lists.push(rules));
+    }
+    return joined(lists);
   };
   return { rulesFor, rulesOf };
 }
@@ -139,20 +147,16 @@ function roleIn(role: EncodedObject): ReadRole {
   return { rules: rules.map(ruleOf), selectors };
 }
 
-function bindingIn(binding: EncodedObject): { readonly subjects: readonly string[]; readonly roleRef: RoleRef } {
+function bindingIn(binding: EncodedObject): { readonly subjects: readonly SubjectKey[]; readonly roleRef: RoleRef } {
   const { subjects = [], roleRef } = typed<RoleBinding>(binding.object());
   return { roleRef, subjects: subjects.flatMap((subject) => keyOfSubject(subject, binding.namespace)) };
 }
 
 /** Service accounts are keyed by their user name. @returns no key for a subject that cannot match any user */
-function keyOfSubject({ kind, name, namespace = "" }: Subject, own: string): readonly string[] {
-  if (kind === "User" || kind === "Group") return [subjectKey(kind, name)];
+function keyOfSubject({ kind, name, namespace = "" }: Subject, own: string): readonly SubjectKey[] {
+  if (kind === "User" || kind === "Group") return [{ kind, name }];
   const where = namespace === "" ? own : namespace;
-  return kind === "ServiceAccount" && where !== "" ? [subjectKey("User", serviceAccountUserName(where, name))] : [];
-}
-
-function subjectKey(kind: "User" | "Group", name: string): string {
-  return `${kind} ${name}`;
+  return kind === "ServiceAccount" && where !== "" ? [{ kind: "User", name: serviceAccountUserName(where, name) }] : [];
 }
 
 export function ruleOf({ verbs, apiGroups, resources, resourceNames, nonResourceURLs }: StoredRule): PolicyRule {

@@ -5,9 +5,9 @@ import { assertDefined } from "@triarch/base";
 import { configuredKinds } from "../admission/configured.ts";
 import type { ConfiguredObject } from "../admission/static-objects.ts";
 import type { ResourceCall } from "../handlers/api.ts";
-import { pauseWhenDue, yieldToOthers } from "../request/pause.ts";
+import { pauseWhenDue, runStages, yieldToOthers } from "../request/pause.ts";
 import type { AdmissionCalls, SentConfigured, SentResource } from "./protocol.ts";
-import { changedFields, lazyObject } from "./sent-fields.ts";
+import { changedFieldsInStages, lazyObject, parseAhead } from "./sent-fields.ts";
 
 /** A worker keeps each version of a policy or a webhook configuration compiled, under its id. */
 const configuredIds = new WeakMap<ConfiguredObject, number>();
@@ -61,12 +61,18 @@ async function admit(
   const { step } = input;
   const object = lazyObject(input.next);
   await yieldToOthers(call.api.platform);
+  // Several plugins read all of a new pod, and reading a field cannot pause.
+  if (resource.group === "" && resource.kind === "Pod" && step.endsWith("Create"))
+    await runStages(parseAhead(input.next, object), pause);
   if (step === "admitCreate" || step === "validateCreate") await admission[step]({ ...request, object });
   else if (step === "admitDelete") await admission[step](request, lazyObject(input.old));
   else await admission[step](request, object, lazyObject(input.old));
   if (step !== "admitCreate" && step !== "admitUpdate") return new Map();
   await yieldToOthers(call.api.platform);
-  return changedFields(input.next, object);
+  const changes = await runStages(changedFieldsInStages(input.next, object), pause);
+  // Sending them copies them.
+  await yieldToOthers(call.api.platform);
+  return changes;
 }
 
 /** A job uses its own resource and built-in ones. */

@@ -20,6 +20,8 @@ import { isMovable } from "../request/movable.ts";
 
 /** Each holds a body and a seat of flow control. Further writes get 429. */
 const writesWaitingPerUserMax = 64;
+/** Defaults and admission multiply the values of a new pod's containers. */
+const largePodValuesMin = 4_000;
 /** Shorter YAML has few values unless it has many commas or brackets. */
 const largeYamlBytesMin = 64 * 1024;
 
@@ -40,7 +42,7 @@ export class LargeObjectThreads implements LargeObjects {
   handle(call: ResourceCall, handler: Handler): Promise<ApiResponse> {
     const { request, info, resource } = call;
     if (!isMovable(resource, info.verb, info.subresource)) return handler(call);
-    if (isLargeBody(request) || decodesLargeObject(call)) return this.#handleElsewhere(call);
+    if (isLargeBody(request, valuesMinOf(call)) || decodesLargeObject(call)) return this.#handleElsewhere(call);
     const warningCount = request.warnings.length;
     // Defaults, copies and costly schemas show only on the way, and before anything is stored.
     return handler(call).catch((error: unknown) => {
@@ -107,12 +109,18 @@ function isOverWorkLimit(error: unknown): boolean {
   return error instanceof StatusError && error.status.reason === "RequestEntityTooLarge" && !isCausedByStorage(error);
 }
 
-function isLargeBody({ body, headers }: ApiRequest): boolean {
-  if (body.length < 2 * largeValuesMin) return false;
+function valuesMinOf({ info, resource }: ResourceCall): number {
+  return info.verb === "create" && resource.group === "" && resource.kind === "Pod"
+    ? largePodValuesMin
+    : largeValuesMin;
+}
+
+function isLargeBody({ body, headers }: ApiRequest, valuesMin: number): boolean {
+  if (body.length < 2 * valuesMin) return false;
   const isYaml = /yaml/i.test(headers["content-type"] ?? "");
-  if (!isProtobuf(body)) return (isYaml && body.length >= largeYamlBytesMin) || isLargeJson(body);
+  if (!isProtobuf(body)) return (isYaml && body.length >= largeYamlBytesMin) || isLargeJson(body, valuesMin);
   try {
-    decodeProtobuf(body, undefined, largeValuesMin);
+    decodeProtobuf(body, undefined, valuesMin);
     return false;
   } catch (error) {
     return isOverWorkLimit(error);

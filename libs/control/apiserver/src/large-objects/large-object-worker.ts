@@ -1,6 +1,7 @@
 // A thread that runs the ordinary handlers and encoders on large objects. Each job arrives as a port of its own.
 import type { MessagePort } from "node:worker_threads";
-import { customResources, findResource, type ResourceInfo } from "@triarch/api";
+import { customResources, decodeStored, findResource, type ResourceInfo } from "@triarch/api";
+import { readForeign } from "@triarch/api-storage";
 import { exactJson, type JsonObject, parseExactJson, raiseWorkLimits } from "@triarch/apimachinery";
 import { assert, assertDefined, BoundedMap, seededRng } from "@triarch/base";
 import { runIfThread, type Platform } from "@triarch/platform";
@@ -32,6 +33,8 @@ export function main(platform: Platform): void {
           encodeStoredItem(withConverted(await resourceOf(resource, channel), converted), json, format),
         convert: async ({ resource, stored }) =>
           convertStored(remote.webhooks, await resourceOf(resource, channel), stored),
+        readRow: async ({ resource, value, revision }) =>
+          readForeign(await resourceOf(resource, channel), decodeStored(value), revision),
         decide: (current) => remote.decide(current),
       });
     },

@@ -5,13 +5,14 @@ import { exactJson, type JsonValue, parseExactJson } from "@triarch/apimachinery
 import { noteParsedYaml } from "../codec/yaml-thread.ts";
 import { checkMayCreate, type ResourceCall } from "../handlers/api.ts";
 import { addWarnings } from "../registry/registry.ts";
+import { pauseWhenDue, runStages } from "../request/pause.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import type { Allocation } from "../services/service-allocator.ts";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { admissionCalls, resolveResource } from "./admission-calls.ts";
 import type { Channel } from "./channel.ts";
 import type { CommonCalls, MainCalls, SentObject, SentResource, SentWriteOptions, WorkerCalls } from "./protocol.ts";
-import { changedFields, lazyObject } from "./sent-fields.ts";
+import { changedFieldsInStages, lazyObject } from "./sent-fields.ts";
 
 export interface MainSide {
   readonly call: ResourceCall;
@@ -70,7 +71,7 @@ function serviceCalls({ api, resource }: ResourceCall): Pick<MainCalls, "allocat
       allocation = await (old === undefined
         ? services.allocateForCreate(resource, service, dryRun)
         : services.allocateForUpdate(resource, service, lazyObject(old), { dryRun }));
-      return changedFields(next, service);
+      return runStages(changedFieldsInStages(next, service), pauseWhenDue(api.platform));
     },
     settle: async (outcome) => allocation?.[outcome](),
     releaseAll: (service) => services.releaseAll(resource, lazyObject(service)),

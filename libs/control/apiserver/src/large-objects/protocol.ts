@@ -1,5 +1,12 @@
 // What the main thread and a worker send each other for one job. Objects travel as JSON, which is copied and not parsed.
-import type { GetOptions, ObjectKey, PreparedObject, UpdateOptions, UpdateResult } from "@triarch/api-storage";
+import type {
+  EncodedBytes,
+  GetOptions,
+  ObjectKey,
+  PreparedObject,
+  UpdateOptions,
+  UpdateResult,
+} from "@triarch/api-storage";
 import type { RequestAttributes, UserInfo } from "@triarch/auth";
 import type { Admission, AdmissionRequest } from "../admission/admission.ts";
 import type { ParamKind, ParamRef } from "../admission/policies/policy-params.ts";
@@ -7,7 +14,7 @@ import type { ItemFormat } from "../codec/encode-item.ts";
 import type { ResourceRequest } from "../request/request-info.ts";
 import type { ApiRequest, DocumentResponse } from "../request/response.ts";
 import type { WebhookClient, WebhookText } from "../tunnel/webhook-client.ts";
-import type { SentFields } from "./sent-fields.ts";
+import type { ChangedFields, SentFields } from "./sent-fields.ts";
 
 export interface SentResource {
   readonly group: string;
@@ -59,6 +66,11 @@ export interface WorkerCalls {
     readonly resource: SentResource;
     readonly stored: readonly Uint8Array[];
   }): Promise<readonly Uint8Array[]>;
+  readRow(job: {
+    readonly resource: SentResource;
+    readonly value: Uint8Array;
+    readonly revision: number;
+  }): Promise<EncodedBytes>;
   /** For the `update` that is in flight. */
   decide(current: SentObject | undefined): Promise<SentChange>;
 }
@@ -87,7 +99,7 @@ export interface AdmissionCalls {
     readonly request: Pick<AdmissionRequest, "subresource" | "namespace" | "name" | "dryRun">;
     readonly next: SentFields;
     readonly old: SentFields;
-  }): Promise<SentFields>;
+  }): Promise<ChangedFields>;
   configuration(knownIds: ReadonlySet<number>): Promise<{
     readonly pluginNames: readonly string[];
     /** By resource. */
@@ -113,7 +125,7 @@ export interface MainCalls extends CommonCalls, AdmissionCalls {
     readonly next: SentFields;
     readonly old: SentFields | undefined;
     readonly dryRun: boolean;
-  }): Promise<SentFields>;
+  }): Promise<ChangedFields>;
   settle(outcome: "commit" | "release"): Promise<void>;
   releaseAll(service: SentFields): Promise<void>;
   mayCreate(input: undefined): Promise<void>;

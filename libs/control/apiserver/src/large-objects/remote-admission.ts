@@ -18,8 +18,11 @@ import { type AdmissionCalls, type MainCalls, nameOf, type SentConfigured } from
 import { fitsInStore } from "./prepared-objects.ts";
 import { applyFields, sentFields } from "./sent-fields.ts";
 
-/** Defaults can make more JSON than this of a request. The main thread parses that only if the store could take it. */
-const uncheckedBytesMax = 3 * 1024 * 1024;
+/**
+ * Defaults can make more JSON than this of a request. The main thread parses that only if the store could take it.
+ * Mutation gets more, because validation follows it, and Kubernetes reports an invalid object before one that is too large.
+ */
+const uncheckedBytesMax = { mutating: 14 * 1024 * 1024, validating: 3 * 1024 * 1024 };
 
 /** What the last job was configured with, by id. Compiled policies and conditions last as long as these objects. */
 let lastConfigured: ReadonlyMap<number, ConfiguredObject> = new Map();
@@ -102,7 +105,8 @@ function onMainThread({ main, sendWarnings }: RemoteAdmissionParts, part: Input[
     const { resource, namespace, name, subresource = "", dryRun = false } = given;
     const request = { namespace, subresource, dryRun, ...(name !== undefined && { name }) };
     const fields = sentFields(next);
-    const isLong = Object.keys(next).some((field) => (fields.get(field)?.length ?? 0) > uncheckedBytesMax);
+    const bytesMax = uncheckedBytesMax[step === "admitCreate" || step === "admitUpdate" ? "mutating" : "validating"];
+    const isLong = Object.keys(next).some((field) => (fields.get(field)?.length ?? 0) > bytesMax);
     if (isLong && !fitsInStore(resource, next))
       throw new StatusError(requestEntityTooLarge("the object, with its defaults, is too large to store; split it"));
     await sendWarnings();

@@ -3,7 +3,7 @@
 /** Any stage of a request takes a few tens of milliseconds for this many values. */
 export const largeValuesMin = 10_000;
 /** Writing YAML costs several times as much. */
-export const largeYamlValuesMin = 4_000;
+export const largeYamlValuesMin = 2_500;
 
 const valueStarts = [...Buffer.from(",{[")];
 

@@ -21,6 +21,7 @@ import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
 import { prepareOpenApi } from "./prepare-openapi.ts";
 import { HeartbeatStreams } from "../handlers/heartbeats.ts";
 import type { LargeObjectThreads } from "../large-objects/large-object-threads.ts";
+import { RowThread } from "../large-objects/row-thread.ts";
 import { KmsPlugins } from "../kms/kms-plugins.ts";
 import { type PreparedStore, preparedStore } from "../kms/prepared-store.ts";
 import { type ApiResponse, jsonResponse } from "../request/response.ts";
@@ -104,6 +105,7 @@ class RunningApiServer implements ApiServer {
   #flowControl: ConfigurationFollower | undefined;
   #kubelets: ReturnType<typeof kubeletAccess> | undefined;
   readonly #proxyDispatcher = proxyAgent();
+  readonly #rows: RowThread;
   #largeObjects: LargeObjectThreads | undefined;
   #webhooks: WebhookClient | undefined;
   #remoteApis: RemoteApis | undefined;
@@ -124,11 +126,13 @@ class RunningApiServer implements ApiServer {
     const providers = kmsProviders(options.encryption);
     this.#kms = new KmsPlugins(platform, providers, this.#clock, options.logger);
     this.#kmsStore = providers.length === 0 ? undefined : preparedStore(options.store, this.#kms);
+    this.#rows = new RowThread(platform);
     this.#store = openCaches(
       platform,
       { ...options, store: this.#kmsStore ?? options.store },
       this.#clock,
       this.#kms.seeds,
+      this.#rows.convert,
     );
   }
 
@@ -352,7 +356,7 @@ class RunningApiServer implements ApiServer {
     await this.#store.close();
     await this.#http?.close(Math.max(0, deadlineMs - this.#clock.monotonicMs()));
     this.#fairness?.close();
-    await this.#largeObjects?.close();
+    await Promise.all([this.#largeObjects?.close(), this.#rows.close()]);
     await this.#audit?.close();
     await this.#kubelets?.close();
     await Promise.all([this.#webhooks?.close(), this.#remoteApis?.close()]);

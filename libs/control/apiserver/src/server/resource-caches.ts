@@ -2,7 +2,7 @@
 import { decodeStored, findKind, protobufMessage, resources, strategyFor } from "@triarch/api";
 import type { Clock } from "@triarch/base";
 import { type KmsSeeds, transformerFor } from "@triarch/encryption";
-import { openResourceStore, type ResourceStore } from "@triarch/api-storage";
+import { type ConvertElsewhere, openResourceStore, type ResourceStore } from "@triarch/api-storage";
 import type { Platform } from "@triarch/platform";
 import { encodeForeign } from "../codec/messages.ts";
 import { storedResource } from "../resources/stored-version.ts";
@@ -40,7 +40,13 @@ const deferredResources = [
   "cronjobs",
 ];
 
-export function openCaches(platform: Platform, options: ServeApiOptions, clock: Clock, seeds: KmsSeeds): ResourceStore {
+export function openCaches(
+  platform: Platform,
+  options: ServeApiOptions,
+  clock: Clock,
+  seeds: KmsSeeds,
+  convertElsewhere: ConvertElsewhere,
+): ResourceStore {
   return openResourceStore(
     {
       store: options.store,
@@ -48,6 +54,7 @@ export function openCaches(platform: Platform, options: ServeApiOptions, clock: 
       transformerOf: (resource) =>
         options.transformerOf?.(resource, seeds) ?? transformerFor(options.encryption, resource, seeds),
       decodeForeign: decodeStored,
+      convertElsewhere,
       encodeForeign,
       messageOf: (resource, json) => protobufMessage(apiVersionText(resource), resource.kind, json),
       fieldsOf: (resource, object) => {

@@ -8,6 +8,7 @@ import {
   type ResourceQuota,
   subtractQuantities,
   typed,
+  withTypedCache,
   zeroQuantity,
 } from "@triarch/apimachinery";
 import type { Amounts } from "../defaults/pod-resources.ts";
@@ -29,7 +30,14 @@ type Used = Readonly<Record<string, string>>;
 /** The new usage, the text after `… is forbidden: `, or undefined if there is nothing to charge. */
 export type Charge = { readonly used: Used } | { readonly rejection: string } | undefined;
 
-export function charge(quota: ResourceQuota, { counted, object, old, isLimited, context }: Charged): Charge {
+export function charge(quota: ResourceQuota, charged: Charged): Charge {
+  const { counted, object, old } = charged;
+  // Each step reads all of a pod. Most other kinds are only counted, and not read at all.
+  if (counted.group !== "" || counted.resource !== "pods") return chargeOnce(quota, charged);
+  return withTypedCache(old === undefined ? [object] : [object, old], () => chargeOnce(quota, charged));
+}
+
+function chargeOnce(quota: ResourceQuota, { counted, object, old, isLimited, context }: Charged): Charge {
   const { hard = {}, used = {} } = quota.status ?? {};
   const name = quota.metadata?.name ?? "";
   const names = Object.keys(hard)

@@ -6,7 +6,9 @@ import {
   StatusError,
   type ValidatingAdmissionPolicyBindingSpec,
 } from "@triarch/apimachinery";
-import { type EncodedObject, type ResourceStore, StorageError } from "@triarch/api-storage";
+import { type EncodedObject, objectInStages, type ResourceStore, StorageError } from "@triarch/api-storage";
+import type { Platform } from "@triarch/platform";
+import { pauseWhenDue, runStages } from "../../request/pause.ts";
 import type { Conversions } from "../../resources/conversions.ts";
 import type { CustomResources } from "../../resources/custom-resources.ts";
 import { servedObject, storedResource } from "../../resources/stored-version.ts";
@@ -32,6 +34,7 @@ export type CollectParams = (
 export type ParamSource = (paramKind: ParamKind) => Promise<CollectParams>;
 
 export interface ParamParts {
+  readonly platform: Platform;
   readonly store: ResourceStore;
   readonly customResources: CustomResources;
   readonly conversions: Conversions;
@@ -63,7 +66,10 @@ async function collectParams(
   }
   try {
     const shown = await parts.conversions.prepare(resource, items);
-    return items.map((item) => servedObject(shown, item.object()));
+    const pause = pauseWhenDue(parts.platform);
+    const params: JsonObject[] = [];
+    for (const item of items) params.push(servedObject(shown, await runStages(objectInStages(item), pause)));
+    return params;
   } catch (error) {
     throw error instanceof StatusError ? new PolicyConfigurationError(error.message, { cause: error }) : error;
   }
