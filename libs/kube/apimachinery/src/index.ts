@@ -131,3 +131,4 @@ export { sectionKeys, settingsOfComponent, type ConfigSection, type SectionRows 
 export * from "./volumes/volume-copies.ts";
 export * from "./volumes/file-restore.ts";
 export * from "./volumes/volume-routes.ts";
+export * from "./volumes/volume-pool.ts";
