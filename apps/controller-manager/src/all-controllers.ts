@@ -32,6 +32,8 @@ import { jobController, jobOrphanController, jobTtlController } from "./controll
 import { autoscalerController } from "./controllers/autoscaler.ts";
 import { volumeBinder } from "./controllers/volume-binder.ts";
 import { volumeDirectoryController } from "./controllers/volume-directories.ts";
+import { volumeMoveController } from "./controllers/volume-moves.ts";
+import { volumeSettingsController } from "./controllers/volume-settings.ts";
 import { localPathProvisioner } from "./controllers/local-path.ts";
 import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
 import { dnsServiceController } from "./controllers/dns-service.ts";
@@ -59,6 +61,8 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "ephemeral-volume-controller", build: ephemeralVolumeController },
   { account: "local-path-provisioner", build: localPathProvisioner },
   { account: "local-path-provisioner", build: volumeDirectoryController },
+  { account: "local-path-provisioner", build: volumeMoveController },
+  { account: "local-path-provisioner", build: volumeSettingsController },
   { account: "persistent-volume-binder", build: volumeBinder },
   { account: "attachdetach-controller", build: attachDetachController },
   { account: "horizontal-pod-autoscaler", build: autoscalerController },

@@ -80,6 +80,14 @@ export function localPathProvisioner(context: ControllerContext): Controller {
       recorder.event(subject, "Warning", "ProvisioningFailed", obstacle);
       return recheckMs;
     }
+    // The size of a new volume is enforced, so its owner must be able to raise it.
+    if (storageClass.allowVolumeExpansion === undefined) {
+      const patch = {
+        metadata: { resourceVersion: storageClass.metadata?.resourceVersion },
+        allowVolumeExpansion: true,
+      };
+      await client.patch(classRef, { name: nameOf(storageClass) }, patch, { type: "merge" });
+    }
     const volume = await client.create(volumeRef, localPathVolume(claim, storageClass, node)).catch(ignore(409));
     if (volume !== undefined)
       recorder.event(subject, "Normal", "ProvisioningSucceeded", `Successfully provisioned volume ${nameOf(volume)}`);

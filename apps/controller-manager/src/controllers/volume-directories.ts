@@ -1,24 +1,36 @@
-// The provisioner's part in the protocol of volume-directory.ts in @triarch/apimachinery.
+// The provisioner's part in the protocols of volume-directory.ts and file-restore.ts in @triarch/apimachinery.
 import {
-  acceptEmptyCommand,
   awaitsAcceptedDirectory,
-  folderOfVolume,
+  fileRestore,
+  fileRestoreOf,
   localPath,
   localPathNode,
+  volumeCopies,
   volumeDirectory,
   type Node,
   type PersistentVolume,
   type Pod,
 } from "@triarch/apimachinery";
 import { objectKey, resourceRefs, splitKey } from "@triarch/client";
-import { claimNamesOf, hasEnded, isBeingDeleted, nameOf, planDirectory, uidOf } from "@triarch/reconcile";
+import {
+  claimNamesOf,
+  directoryMarks,
+  hasEnded,
+  isBeingDeleted,
+  nameOf,
+  planDirectory,
+  planRestoreEnd,
+  uidOf,
+  volumeWarnings,
+  type PlannedEvent,
+} from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";
-import { indexValue } from "../toolkit/shared-informers.ts";
+import { indexValue, type SharedInformers } from "../toolkit/shared-informers.ts";
 
 const { persistentVolumes: volumeRef } = resourceRefs;
 
-/** Withdraws the requests for directories that nodes have served, and labels the volumes whose data is missing. */
+/** Withdraws the requests for directories and files that nodes have served, and labels the volumes whose data is missing. */
 export function volumeDirectoryController(context: ControllerContext): Controller {
   const { client, informers } = context;
   const volumes = informers.get<PersistentVolume>(volumeRef);
@@ -26,36 +38,43 @@ export function volumeDirectoryController(context: ControllerContext): Controlle
   const volumesOn = informers.index<PersistentVolume>(volumeRef, "local-path-node", (volume) =>
     indexValue(localPathNode(volume)),
   );
-  const podsUsing = informers.index<Pod>(resourceRefs.pods, "claims", (pod) =>
-    claimNamesOf(pod).map((name) => `${pod.metadata?.namespace}/${name}`),
-  );
+  const podsUsing = podsByClaim(informers);
   const recorder = context.recorder("local-path-provisioner");
+  /** The messages of each volume's present warnings, so that each is recorded once. At most one entry a volume. */
+  const warned = new Map<string, readonly string[]>();
 
   async function reconcile(name: string): Promise<void> {
     const volume = volumes.lister.get(name);
     const nodeName = volume && localPathNode(volume);
-    if (volume === undefined || nodeName === undefined) return;
+    if (volume === undefined || nodeName === undefined) return void warned.delete(name);
     const node =
       nodes.lister.get(nodeName) ?? (await client.get<Node>(resourceRefs.nodes, { name: nodeName }).catch(ignore(404)));
-    if (awaitsAcceptedDirectory(volume)) await deletePodsElsewhere(volume, nodeName);
-    const plan = planDirectory(volume, node);
-    if (plan === undefined) return;
-    const { state, missing } = plan;
-    const metadata = {
-      resourceVersion: volume.metadata?.resourceVersion,
-      annotations: { [volumeDirectory.stateAnnotation]: state ?? null },
-      labels: { [volumeDirectory.missingLabel]: missing ?? null },
-    };
-    await client.patch(volumeRef, { name }, { metadata }, { type: "merge" });
-    if (missing === undefined) return;
-    const cause = missing === "node" ? `its node ${nodeName} does not exist` : `${nodeName} lacks its directory`;
-    const folder = missing === "directory" && state === "requested" ? folderOfVolume(volume) : undefined;
-    const remedy =
-      folder !== undefined
-        ? `create or mount the folder ${folder} there`
-        : `bring it back, or run \`${acceptEmptyCommand(volume, missing)}\` to start without its data`;
-    const claim = { ...volume.spec?.claimRef, apiVersion: "v1", kind: "PersistentVolumeClaim" };
-    recorder.event(claim, "Warning", "VolumeMissing", `No pod can use the claim, because ${cause}; ${remedy}`);
+    const awaitsFiles = node !== undefined && typeof fileRestoreOf(volume) === "object";
+    if (awaitsFiles || awaitsAcceptedDirectory(volume)) await deletePodsElsewhere(volume, nodeName);
+    const [marks, end] = [directoryMarks(volume, node), planRestoreEnd(volume, node)];
+    if (end !== undefined || planDirectory(volume, node) !== undefined) {
+      const ended = end && {
+        [fileRestore.requestAnnotation]: null,
+        [fileRestore.outcomeAnnotation]: JSON.stringify(end.outcome),
+      };
+      const metadata = {
+        resourceVersion: volume.metadata?.resourceVersion,
+        annotations: { [volumeDirectory.stateAnnotation]: marks.state ?? null, ...ended },
+        labels: { [volumeDirectory.missingLabel]: marks.missing ?? null },
+      };
+      await client.patch(volumeRef, { name }, { metadata }, { type: "merge" });
+    }
+    if (end !== undefined) return record(volume, end.event);
+    const warnings = volumeWarnings(volume, node, marks);
+    for (const warning of warnings) if (!warned.get(name)?.includes(warning.message)) record(volume, warning);
+    warned.set(
+      name,
+      warnings.map(({ message }) => message),
+    );
+  }
+
+  function record(volume: PersistentVolume, { type, reason, message }: PlannedEvent): void {
+    if (volume.spec?.claimRef !== undefined) recorder.event(claimReferenceOf(volume), type, reason, message);
   }
 
   /** A pod that waits on the volume's former node would wait for ever. */
@@ -70,9 +89,22 @@ export function volumeDirectoryController(context: ControllerContext): Controlle
   const controller = queueController(context, "volume-directories", { concurrency: 4, reconcile });
   volumes.onChange(({ object }) => localPathNode(object) !== undefined && controller.queue.add(nameOf(object)));
   nodes.onChange((event) => {
-    const reportOf = ({ metadata }: Node) => metadata?.annotations?.[localPath.restoredAnnotation];
-    if (event.type === "updated" && reportOf(event.object) === reportOf(event.previous)) return;
+    const hasChanged = (key: string): boolean =>
+      event.type !== "updated" ||
+      event.object.metadata?.annotations?.[key] !== event.previous.metadata?.annotations?.[key];
+    if (![localPath.restoredAnnotation, volumeCopies.reportAnnotation].some(hasChanged)) return;
     for (const volume of volumesOn(nameOf(event.object))) controller.queue.add(nameOf(volume));
   });
   return controller;
+}
+
+/** By the claim's `namespace/name`. */
+export function podsByClaim(informers: SharedInformers): (claim: string) => readonly Pod[] {
+  return informers.index<Pod>(resourceRefs.pods, "claims", (pod) =>
+    claimNamesOf(pod).map((name) => `${pod.metadata?.namespace}/${name}`),
+  );
+}
+
+export function claimReferenceOf({ spec }: PersistentVolume) {
+  return { ...spec?.claimRef, apiVersion: "v1", kind: "PersistentVolumeClaim" };
 }

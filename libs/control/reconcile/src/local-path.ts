@@ -15,9 +15,11 @@ import {
   type StorageClass,
   volumeAnnotation,
   volumeAnnotations,
+  volumeCopies,
   volumeDirectory,
 } from "@triarch/apimachinery";
 import { claimReference } from "./volume-matching.ts";
+import { planBackupInterval } from "./volume-settings.ts";
 import { nameOf, uidOf } from "./workload.ts";
 
 export { reclaimingNode } from "@triarch/apimachinery";
@@ -31,6 +33,7 @@ export const rancherProvisioner = "rancher.io/local-path";
 export const localPathClass: StorageClass = {
   metadata: { name: "local-path", annotations: { "storageclass.kubernetes.io/is-default-class": "true" } },
   provisioner,
+  allowVolumeExpansion: true,
   reclaimPolicy: "Delete",
   volumeBindingMode: "WaitForFirstConsumer",
 };
@@ -78,6 +81,7 @@ export function localPathVolume(
   const name = `pvc-${uidOf(claim)}`;
   const { folder, annotations } = folderOnNode(node, storageClass.parameters?.["nodePath"]);
   const { path, nodeAffinity } = placeOnNode(node, name, folder);
+  const { interval } = planBackupInterval(claim, storageClass);
   return {
     metadata: {
       name,
@@ -86,6 +90,8 @@ export function localPathVolume(
         [volumeAnnotations.provisionedBy]: provisioner,
         [volumeAnnotations.selectedNode]: nameOf(node),
         [volumeDirectory.stateAnnotation]: "requested",
+        [volumeCopies.limitedAnnotation]: "true",
+        ...(interval !== undefined && { [volumeCopies.intervalAnnotation]: interval }),
       },
     },
     spec: {
@@ -111,12 +117,18 @@ export interface DirectoryMarks {
   readonly missing: ReturnType<typeof missingPartOf>;
 }
 
-/** @param node the volume's own, or undefined if it does not exist. @returns the volume's marks, if they change */
-export function planDirectory(volume: PersistentVolume, node: Node | undefined): DirectoryMarks | undefined {
-  const present = directoryStateOf(volume);
+/** @param node the volume's own, or undefined if it does not exist */
+export function directoryMarks(volume: PersistentVolume, node: Node | undefined): DirectoryMarks {
   const isFound = node !== undefined && restoredDataOf(node, volume) === "found";
-  const state = isFound ? "expected" : present;
-  const missing = volume.status?.phase === "Bound" ? missingPartOf(volume, node) : undefined;
-  const isSame = state === present && missing === volume.metadata?.labels?.[volumeDirectory.missingLabel];
-  return isSame ? undefined : { state, missing };
+  return {
+    state: isFound ? "expected" : directoryStateOf(volume),
+    missing: volume.status?.phase === "Bound" ? missingPartOf(volume, node) : undefined,
+  };
+}
+
+/** @returns the volume's marks, if they change */
+export function planDirectory(volume: PersistentVolume, node: Node | undefined): DirectoryMarks | undefined {
+  const marks = directoryMarks(volume, node);
+  const label = volume.metadata?.labels?.[volumeDirectory.missingLabel];
+  return marks.state === directoryStateOf(volume) && marks.missing === label ? undefined : marks;
 }

@@ -132,3 +132,4 @@ export * from "./volumes/volume-copies.ts";
 export * from "./volumes/file-restore.ts";
 export * from "./volumes/volume-routes.ts";
 export * from "./volumes/volume-pool.ts";
+export * from "./volumes/volume-changes.ts";

@@ -14,11 +14,11 @@ export const triarchRoles: RoleTables = {
     },
     "system:triarch:local-path-provisioner": {
       rules: [
-        "create | storage.k8s.io | storageclasses",
-        "create delete patch | core | persistentvolumes",
+        "create patch | storage.k8s.io | storageclasses",
+        "create delete patch update | core | persistentvolumes",
         "delete | core | pods",
         "list | rbac.authorization.k8s.io | clusterrolebindings",
-        "patch | core | persistentvolumeclaims",
+        "patch | core | persistentvolumeclaims persistentvolumeclaims/status",
         "get | core | nodes",
         "create patch update | core events.k8s.io | events",
       ],

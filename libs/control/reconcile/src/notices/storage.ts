@@ -19,7 +19,7 @@ export function* claimNotices(claim: PersistentVolumeClaim, cluster: Surrounding
     const isGrowing = compareQuantities(wanted, parseQuantity(status.capacity?.["storage"] ?? "0")) > 0;
     if (!isGrowing || (status.conditions ?? []).length > 0) return;
     const message =
-      "Nothing has begun to expand the volume: check that its CSI driver runs a resizer. Other volumes cannot be expanded";
+      "Nothing has begun to expand the volume: check that its CSI driver runs a resizer. Apart from local-path volumes, others cannot be expanded";
     yield { reason: "ExternalExpanding", message, afterMs };
   } else if (spec.volumeName) {
     const message = cluster.has("persistentvolumes", spec.volumeName)

@@ -5,6 +5,7 @@ import {
   childOf,
   compareQuantities,
   type FieldError,
+  fileRestoreOf,
   forbidden,
   invalid,
   isLocalPathVolume,
@@ -286,8 +287,9 @@ function checkClaimResource(errors: Errors, path: string, name: string): boolean
   return false;
 }
 
-/** Unlike in Kubernetes, the write that accepts an empty local-path volume may also give it another node and path. */
+/** Unlike in Kubernetes, a local-path volume may get another node and path while it waits for an empty directory or for files. */
 function isLocalPathMove(next: PersistentVolume, old: PersistentVolume): boolean {
   const isSameKind = (["local", "hostPath"] as const).some((kind) => next.spec?.[kind] && old.spec?.[kind]);
-  return isSameKind && isLocalPathVolume(old) && awaitsAcceptedDirectory(next);
+  const isWaiting = awaitsAcceptedDirectory(next) || typeof fileRestoreOf(next) === "object";
+  return isSameKind && isLocalPathVolume(old) && isWaiting;
 }

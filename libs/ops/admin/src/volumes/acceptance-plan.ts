@@ -2,15 +2,15 @@
 import {
   acceptEmptyCommand,
   awaitsAcceptedDirectory,
-  folderOnNode,
+  fileRestore,
+  fileRestoreOf,
   isReady,
   localPathNode,
   missingPartOf,
-  placeOnNode,
-  subfolderOfNode,
-  volumeAnnotations,
+  placedOn,
+  unusableFolderOn,
   volumeDirectory,
-  volumeFolder,
+  withVolumeAnnotations,
   type Node,
   type PersistentVolume,
 } from "@triarch/apimachinery";
@@ -36,7 +36,7 @@ export function planAcceptance(facts: AcceptanceFacts): AcceptancePlan {
   const { volume, node, targetName } = facts;
   const isInPlace = node !== undefined && localPathNode(volume) === targetName;
   const isPending = awaitsAcceptedDirectory(volume);
-  if (isPending && isInPlace) return { kind: "pending" };
+  if (isPending && isInPlace && fileRestoreOf(volume) === undefined) return { kind: "pending" };
   if (isPending || missingPartOf(volume, node) !== undefined)
     return { kind: "request", volume: requestedOn(usableTarget(facts), facts) };
   const acceptedAt = volume.metadata?.annotations?.[volumeDirectory.acceptedAnnotation];
@@ -67,22 +67,15 @@ function usableTarget({ volume, target, targetName }: AcceptanceFacts): Node {
 }
 
 function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts): PersistentVolume {
-  const { metadata = {}, spec = {} } = volume;
-  // The empty volume is placed like a new one: in its class's folder, or in the one that the target has now.
-  const placed = folderOnNode(target, metadata.annotations?.[volumeFolder.classAnnotation]);
-  if (placed.folder !== undefined && subfolderOfNode(target) === undefined) {
-    const message = `node ${targetName} has not reported that it can keep volumes in ${placed.folder}`;
+  const folder = unusableFolderOn(target, volume);
+  if (folder !== undefined) {
+    const message = `node ${targetName} has not reported that it can keep volumes in ${folder}`;
     throw new OperationError("rejected", message, { remedy: "try again shortly, or choose another node with --node" });
   }
-  const { path, nodeAffinity } = placeOnNode(target, metadata.name ?? "", placed.folder);
-  const kept = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== volumeFolder.hostAnnotation);
-  const annotations = {
-    ...Object.fromEntries(kept),
-    ...placed.annotations,
-    [volumeAnnotations.selectedNode]: targetName,
+  return withVolumeAnnotations(placedOn(target, volume), {
     [volumeDirectory.stateAnnotation]: "requested",
     [volumeDirectory.acceptedAnnotation]: now,
-  };
-  const source = spec.hostPath === undefined ? { local: { path } } : { hostPath: { ...spec.hostPath, path } };
-  return { ...volume, metadata: { ...metadata, annotations }, spec: { ...spec, ...source, nodeAffinity } };
+    // A restore that ended later would replace what the pods have written.
+    [fileRestore.requestAnnotation]: undefined,
+  });
 }

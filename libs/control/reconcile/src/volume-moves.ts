@@ -1,0 +1,199 @@
+// Finds nodes for the volumes whose own Node does not exist, and whose files are to come from the backups. A Node that
+// exists may still have newer files, so its volumes never move here.
+//
+// 1. A node fits the claim's pods and its class, and has the other local volumes of those pods.
+// 2. Volumes of one former node stay together where a node fits them all.
+// 3. Different former nodes go to different nodes where there are enough.
+import {
+  fileRestoreOf,
+  formerNodeAnnotation,
+  isReady,
+  localPathNode,
+  matchesOnce,
+  parseTime,
+  placedOn,
+  reportsVolumes,
+  storageClassOf,
+  tolerates,
+  unusableFolderOn,
+  withVolumeAnnotations,
+  type Node,
+  type PersistentVolume,
+  type Pod,
+  type StorageClass,
+} from "@triarch/apimachinery";
+import { selectsNode } from "@triarch/scheduling";
+import { isBeingDeleted } from "./objects.ts";
+import { hasEnded } from "./pod-garbage.ts";
+import { claimNamesOf } from "./storage-protection.ts";
+import { nameOf } from "./workload.ts";
+
+export interface MoveFacts {
+  readonly volumes: readonly PersistentVolume[];
+  readonly nodes: readonly Node[];
+  readonly classes: readonly StorageClass[];
+  /** By the claim's `namespace/name`. */
+  readonly podsUsing: (claim: string) => readonly Pod[];
+  readonly nowMs: number;
+}
+
+export interface VolumeMove {
+  readonly from: string;
+  /** The volume as it is to be stored. */
+  readonly volume: PersistentVolume;
+}
+
+/** Nodes that start together become ready seconds apart. The first must not take the volumes of all. */
+export const nodesSettleMs = 10_000;
+
+/** Whether the volume moves if its Node does not exist. */
+export function awaitsBackup(volume: PersistentVolume): boolean {
+  const request = fileRestoreOf(volume);
+  const isInUse = volume.status?.phase !== "Released" && !isBeingDeleted(volume);
+  return typeof request === "object" && request.source.kind === "backup" && isInUse && !!localPathNode(volume);
+}
+
+/** A volume without a move has to wait. The result does not depend on the order of the lists. */
+export function planVolumeMoves(facts: MoveFacts): readonly VolumeMove[] {
+  const placement = new Placement(facts);
+  const homeless = facts.volumes.filter((volume) => awaitsBackup(volume) && placement.nodeOf(volume) === undefined);
+  const groups = [...Map.groupBy(homeless.toSorted(byName), (volume) => localPathNode(volume) ?? "")];
+  const usable = facts.nodes.filter(takesVolumes).toSorted(byName);
+  const isSettling = usable.some((node) => Math.abs(facts.nowMs - readySinceMs(node)) < nodesSettleMs);
+  const fitting = (volumes: readonly PersistentVolume[]): readonly Node[] =>
+    usable.filter((node) => volumes.every((volume) => placement.fits(volume, node)));
+  // A group with few choices goes first, so that another does not take its only node.
+  const ordered = groups
+    .map(([from, volumes]) => ({ from, volumes, choices: fitting(volumes).length }))
+    .toSorted((left, right) => left.choices - right.choices || (left.from < right.from ? -1 : 1));
+  const moves: VolumeMove[] = [];
+  for (const { from, volumes } of ordered) {
+    for (const part of fitting(volumes).length > 0 ? [volumes] : volumes.map((volume) => [volume])) {
+      const node = placement.best(fitting(part), from);
+      if (node === undefined || (isSettling && placement.isSharedWithOthers(node, from))) continue;
+      for (const volume of part) {
+        placement.add(volume, node, from);
+        moves.push({ from, volume: withVolumeAnnotations(placedOn(node, volume), { [formerNodeAnnotation]: from }) });
+      }
+    }
+  }
+  return moves;
+}
+
+/** Where the local volumes are, with the moves that are planned so far. */
+class Placement {
+  readonly #facts: MoveFacts;
+  /** By the claim's `namespace/name`. */
+  readonly #nodes = new Map<string, Node>();
+  /** By a node's name: for each of its volumes, the node that it began on. */
+  readonly #origins = new Map<string, string[]>();
+
+  constructor(facts: MoveFacts) {
+    this.#facts = facts;
+    const nodes = new Map(facts.nodes.map((node) => [nameOf(node), node]));
+    for (const volume of facts.volumes) {
+      const node = nodes.get(localPathNode(volume) ?? "");
+      if (node === undefined || volume.status?.phase === "Released") continue;
+      this.add(volume, node, volume.metadata?.annotations?.[formerNodeAnnotation] ?? nameOf(node));
+    }
+  }
+
+  add(volume: PersistentVolume, node: Node, origin: string): void {
+    this.#nodes.set(claimKeyOf(volume), node);
+    const origins = this.#origins.get(nameOf(node)) ?? [];
+    origins.push(origin);
+    this.#origins.set(nameOf(node), origins);
+  }
+
+  nodeOf(volume: PersistentVolume): Node | undefined {
+    return this.#nodes.get(claimKeyOf(volume));
+  }
+
+  isSharedWithOthers(node: Node, from: string): boolean {
+    const origins = this.#origins.get(nameOf(node)) ?? [];
+    return origins.length > 0 && !origins.includes(from);
+  }
+
+  best(nodes: readonly Node[], from: string): Node | undefined {
+    const ranked = nodes.map((node) => {
+      const origins = this.#origins.get(nameOf(node)) ?? [];
+      return { node, others: origins.includes(from) ? -1 : new Set(origins).size, volumes: origins.length };
+    });
+    return ranked.toSorted((left, right) => left.others - right.others || left.volumes - right.volumes)[0]?.node;
+  }
+
+  fits(volume: PersistentVolume, node: Node): boolean {
+    const storageClass = this.#facts.classes.find((candidate) => nameOf(candidate) === storageClassOf(volume));
+    if (unusableFolderOn(node, volume) !== undefined || !allowsTopology(storageClass, node)) return false;
+    const pods = this.#podsOf(claimKeyOf(volume));
+    // A pod that does not exist yet is taken to tolerate nothing.
+    return (pods.length > 0 ? pods : [{}]).every((pod) => accepts(pod, node) && this.#suitsOtherVolumes(pod, node));
+  }
+
+  /** The pods of other local volumes cannot step aside, so an anti-affinity to them would leave this one Pending. */
+  #suitsOtherVolumes(pod: Pod, node: Node): boolean {
+    const own = claimNamesOf(pod).map((name) => `${pod.metadata?.namespace}/${name}`);
+    if (own.some((claim) => (this.#nodes.get(claim) ?? node) !== node)) return false;
+    if (antiAffinityOf(pod).length === 0) return true;
+    return [...this.#nodes].every(
+      ([claim, otherNode]) =>
+        own.includes(claim) || this.#podsOf(claim).every((other) => !repels(pod, node, other, otherNode)),
+    );
+  }
+
+  #podsOf(claim: string): readonly Pod[] {
+    return this.#facts.podsUsing(claim).filter((pod) => !hasEnded(pod));
+  }
+}
+
+function takesVolumes(node: Node): boolean {
+  return isReady(node) && node.spec?.unschedulable !== true && !isBeingDeleted(node) && reportsVolumes(node);
+}
+
+function accepts({ spec = { containers: [] } }: Pod, node: Node): boolean {
+  const barring = (node.spec?.taints ?? []).filter(({ effect }) => effect !== "PreferNoSchedule");
+  return (
+    selectsNode({ spec }, { name: nameOf(node), labels: node.metadata?.labels ?? {} }) &&
+    barring.every((taint) => tolerates(spec.tolerations ?? [], taint))
+  );
+}
+
+function allowsTopology(storageClass: StorageClass | undefined, { metadata }: Node): boolean {
+  const terms = storageClass?.allowedTopologies ?? [];
+  return (
+    terms.length === 0 ||
+    terms.some(({ matchLabelExpressions = [] }) =>
+      matchLabelExpressions.every(({ key, values }) => values.some((value) => value === metadata?.labels?.[key])),
+    )
+  );
+}
+
+function antiAffinityOf({ spec }: Pod) {
+  return spec?.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+}
+
+/** A selector of namespaces is taken to select all. */
+function repels(pod: Pod, node: Node, other: Pod, otherNode: Node): boolean {
+  return antiAffinityOf(pod).some(({ topologyKey, labelSelector, namespaces = [], namespaceSelector }) => {
+    const domain = node.metadata?.labels?.[topologyKey];
+    const named: readonly (string | undefined)[] = namespaces.length > 0 ? namespaces : [pod.metadata?.namespace];
+    return (
+      domain !== undefined &&
+      domain === otherNode.metadata?.labels?.[topologyKey] &&
+      (namespaceSelector !== undefined || named.includes(other.metadata?.namespace)) &&
+      matchesOnce(labelSelector, other.metadata?.labels ?? {})
+    );
+  });
+}
+
+function readySinceMs({ status }: Node): number {
+  return parseTime(status?.conditions?.find(({ type }) => type === "Ready")?.lastTransitionTime ?? "") ?? -Infinity;
+}
+
+function claimKeyOf({ spec }: PersistentVolume): string {
+  return `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`;
+}
+
+function byName(left: Node | PersistentVolume, right: Node | PersistentVolume): number {
+  return nameOf(left) < nameOf(right) ? -1 : 1;
+}
