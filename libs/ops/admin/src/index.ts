@@ -46,3 +46,5 @@ export { describeCheck } from "./move/describe-check.ts";
 export { queryMembers } from "./status/members.ts";
 export { describeRoundTrips, longestDistanceMs } from "./status/round-trips.ts";
 export { confirmOff } from "./lifecycle/confirm-off.ts";
+export { claimFactsOf, type ClaimFacts, type ForeignClaim, type LocalClaim } from "./volumes/claim-facts.ts";
+export { readClaimFacts } from "./volumes/read-claims.ts";

@@ -1,0 +1,116 @@
+// What is known about each claim's files and their copies, from stored objects alone. Pure.
+import {
+  backupIntervalMsOf,
+  fileRestoreOf,
+  isReady,
+  isSizeLimited,
+  localPathNode,
+  missingPartOf,
+  parseTime,
+  quantityValue,
+  reportsVolumes,
+  restoreOutcomeOf,
+  savedRecordOf,
+  volumeCapacity,
+  volumeReportOf,
+  type Node,
+  type PersistentVolume,
+  type RestoreProgress,
+  type SavedRecord,
+  type VolumeReport,
+} from "@triarch/apimachinery";
+
+interface CommonFacts {
+  /** `NAMESPACE/NAME` */
+  readonly claim: string;
+  readonly volume: string;
+  readonly sizeBytes: number;
+  readonly createdAtMs: number | undefined;
+}
+
+/** triarch neither captures nor saves it. */
+export interface ForeignClaim extends CommonFacts {
+  readonly kind: "foreign";
+  /** The name of its CSI driver, or its kind of source, such as `nfs`. */
+  readonly driver: string;
+}
+
+export interface LocalClaim extends CommonFacts {
+  /** Only a `pooled` volume has points. `unreported`: it has no directory, or its node has made no report on it. */
+  readonly kind: "pooled" | "plain" | "unreported";
+  readonly node: string;
+  /** `incapable`: it is ready, but its kubelet is hollow or of an earlier release. What a node that is `down` reported is old. */
+  readonly nodeState: NodeState;
+  readonly missing: "directory" | "node" | undefined;
+  readonly usedBytes: number | undefined;
+  readonly isSizeLimited: boolean;
+  /** Undefined if the claim has opted out. */
+  readonly intervalMs: number | undefined;
+  /** The newest one. The volume had not changed until `currentAtMs`. */
+  readonly point: { readonly atMs: number; readonly currentAtMs: number } | undefined;
+  readonly saved: SavedRecord | undefined;
+  readonly problems: NonNullable<VolumeReport["problems"]>;
+  /** A pending request. It is `requested` until its node reports on it. */
+  readonly restore: RestoreProgress | { readonly state: "requested" | "unusable" } | undefined;
+  readonly lastRestore: RestoreProgress | undefined;
+}
+
+export type ClaimFacts = LocalClaim | ForeignClaim;
+export type NodeState = "ready" | "incapable" | "down" | "absent";
+
+const foreignSources = ["nfs", "local", "hostPath", "iscsi", "fc"] as const;
+
+/** One entry for each bound volume, sorted by claim. A volume's reference names its claim, because a tenant cannot write it. */
+export function claimFactsOf(volumes: readonly PersistentVolume[], nodes: readonly Node[]): readonly ClaimFacts[] {
+  const byName = new Map(nodes.map((node) => [node.metadata?.name, node]));
+  return volumes
+    .filter(({ status }) => status?.phase === "Bound")
+    .map((volume) => factsOf(volume, byName.get(localPathNode(volume))))
+    .toSorted((left, right) => (left.claim < right.claim ? -1 : 1));
+}
+
+export function nodeStateOf(node: Node | undefined): NodeState {
+  if (node === undefined) return "absent";
+  if (!isReady(node)) return "down";
+  return reportsVolumes(node) ? "ready" : "incapable";
+}
+
+function factsOf(volume: PersistentVolume, node: Node | undefined): ClaimFacts {
+  const { metadata, spec } = volume;
+  const common = {
+    claim: `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`,
+    volume: metadata?.name ?? "",
+    sizeBytes: Number(quantityValue(volumeCapacity(volume))),
+    createdAtMs: parseTime(metadata?.creationTimestamp ?? ""),
+  };
+  const nodeName = localPathNode(volume);
+  if (nodeName === undefined) {
+    const driver = spec?.csi?.driver ?? foreignSources.find((source) => spec?.[source] !== undefined) ?? "other";
+    return { ...common, kind: "foreign", driver };
+  }
+  const report = volumeReportOf(node, volume);
+  const intervalMs = backupIntervalMsOf(volume);
+  const atMs = report?.pointAtMs;
+  return {
+    ...common,
+    kind: report?.kind ?? "unreported",
+    node: nodeName,
+    nodeState: nodeStateOf(node),
+    missing: missingPartOf(volume, node),
+    usedBytes: report?.usedBytes,
+    isSizeLimited: isSizeLimited(volume),
+    intervalMs: intervalMs === Infinity ? undefined : intervalMs,
+    point: atMs === undefined ? undefined : { atMs, currentAtMs: Math.max(atMs, report?.pointCurrentAtMs ?? 0) },
+    saved: savedRecordOf(volume),
+    problems: report?.problems ?? [],
+    restore: pendingRestore(volume, report),
+    lastRestore: restoreOutcomeOf(volume),
+  };
+}
+
+function pendingRestore(volume: PersistentVolume, report: VolumeReport | undefined): LocalClaim["restore"] {
+  const request = fileRestoreOf(volume);
+  if (request === undefined) return undefined;
+  if (request === "unusable") return { state: "unusable" };
+  return report?.restore?.id === request.id ? report.restore : { state: "requested" };
+}
