@@ -13,6 +13,7 @@ const simulatedFolders = [
 ];
 /** These act on the real machine wherever they run, so no simulated scenario may reach them. */
 const unsimulatedFiles = [
+  "apps/apiserver/src/volume-gateway.ts",
   "apps/triarch/src/testing/**",
   "apps/kubelet/src/volumes/isolation/file-helper.ts",
   "libs/clients/client/src/credentials.ts",
@@ -53,7 +54,7 @@ const folderOrders = {
     "generated",
   ],
   "libs/ops/plans": ["pools", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
-  "libs/ops/backups": ["controller", "replay", "storage", "format", "catalog", "policy", "io"],
+  "libs/ops/backups": ["volumes", "controller", "replay", "storage", "format", "catalog", "policy", "io"],
   "libs/ops/recovery": [
     "quorum",
     "restore",

@@ -9,6 +9,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   "node-guard": "apps/node-guard/src/main.ts",
   "kube-proxy": "apps/kube-proxy/src/main.ts",
   "store-thread": "apps/apiserver/src/store-thread.ts",
+  "volume-gateway": "apps/apiserver/src/volume-gateway.ts",
   "yaml-worker": "libs/control/apiserver/src/codec/yaml-worker.ts",
   "large-object-worker": "libs/control/apiserver/src/large-objects/large-object-worker.ts",
   "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",

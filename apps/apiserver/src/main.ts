@@ -1,5 +1,6 @@
 // The API server's entry point. Exit codes: 0 after a requested stop, 1 after a failure, 2 for invalid usage.
 import { settingDefaults } from "@triarch/apimachinery";
+import { volumeExtension } from "@triarch/backups";
 import { messageOf } from "@triarch/base";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { parseDurationMs } from "@triarch/etcd-server";
@@ -29,12 +30,22 @@ const storeThread = new URL(
   import.meta.url,
 );
 
+const gatewayProgram = new URL(
+  import.meta.url.endsWith(".ts") ? "./volume-gateway.ts" : "./volume-gateway.js",
+  import.meta.url,
+);
+
 /**
  * Starts an API server in this process, on the real machine.
  * @throws Error | UsageError with a one-line message about the port, data directory, certificates or quorum
  */
 export function startApiServer(options: ServerOptions, signal?: AbortSignal): Promise<RunningApiServer> {
-  return startServer(systemPlatform, options, storeThread, signal);
+  return startWithBackups(systemPlatform, options, signal);
+}
+
+function startWithBackups(platform: Platform, options: ServerOptions, signal?: AbortSignal): Promise<RunningApiServer> {
+  const startRouteExtension = volumeExtension(platform, { installation: options.tuning?.installation, gatewayProgram });
+  return startServer(platform, { ...options, startRouteExtension }, storeThread, signal);
 }
 
 interface Flags {
@@ -115,7 +126,7 @@ async function serve(platform: Platform, argv: readonly string[]): Promise<numbe
   const flags = parseFlags(argv);
   // Hides the token from `ps`.
   if (flags.token !== undefined) process.title = `triarch apiserver --standalone --data-dir ${flags.dataDir}`;
-  const server = await startServer(platform, await optionsOf(platform, flags), storeThread, stop.signal);
+  const server = await startWithBackups(platform, await optionsOf(platform, flags), stop.signal);
   serveLiveness({ otherThreads: () => server.pingStore(), platform });
   if (flags.standalone === true) {
     // Only now, so that a start that fails leaves the kubeconfig of a running server intact.

@@ -27,6 +27,8 @@ export function registerSchedule(platform: Platform, snapshot: Command): void {
     .option("--no-compress", "do not compress")
     .option("--s3-url <url>", "also upload to s3://BUCKET/PREFIX")
     .option("--no-s3", "remove the bucket")
+    .option("--volumes", "also save the files of local-path volumes (default with a new bucket or directory)")
+    .option("--no-volumes", "do not save the files of volumes")
     .option("--drill-every <duration>", "run the drill point-in-time-restore at this interval; 0 ends that")
     .option("--drill-key-file <file>", "the private key for that drill, on each server")
     .option("--stop", "stop taking backups, and keep the policy")

@@ -22,6 +22,11 @@ import { terminalProgress } from "../output/progress.ts";
 
 type Row = [label: string, value: string];
 
+const unsavedTexts = {
+  noDestination: "not saved: that needs a bucket (--s3-url) or a shared folder (--directory)",
+  notAgreed: "not saved: pass --volumes to save them, or --no-volumes",
+  declined: "not saved: --volumes turns that on",
+};
 const time = (ms: number): string => new Date(ms).toISOString();
 const silentStep: Progress["step"] = (_title, work) => work({ detail: () => undefined });
 
@@ -133,6 +138,12 @@ function policyRows(platform: Platform, schedule: SnapshotSchedule, report: Sche
   if (recipients.length > 0) rows.push(["encrypted for", (report.recipients ?? recipients).join(", ")]);
   else rows.push(["key file", schedule.keyFile ?? "none: the snapshots are not encrypted"]);
   rows.push(["compression", schedule.compress === true ? "gzip" : "none"], ["upload to", s3?.url ?? "none"]);
+  const { volumes } = report;
+  if (volumes !== undefined)
+    rows.push([
+      "volumes",
+      volumes.reason === undefined ? `saved to ${volumes.location}` : unsavedTexts[volumes.reason],
+    ]);
   if (drill !== undefined) rows.push(["drill every", durationText(drill.intervalMs)]);
   return [...rows, ["next", dueMs <= platform.clock.nowMs() ? "now" : time(dueMs)]];
 }

@@ -84,6 +84,7 @@ export {
   withoutExpiredKeys,
   withRecoveryKey,
   withSecretsKeys,
+  withVolumeKeys,
   type Authority,
   type AuthorityName,
   type Keyring,

@@ -9,6 +9,7 @@ import type { Audit, AuditedRequest } from "../audit/audit.ts";
 import type { Fairness, FairRequest } from "../flow-control/fairness.ts";
 import { checkTimeout } from "../flow-control/request-limits.ts";
 import type { Api } from "../handlers/api.ts";
+import { handleExtension } from "../handlers/extension-routes.ts";
 import type { PathHandler } from "../handlers/paths.ts";
 import { handleResource } from "../handlers/resources.ts";
 import type { RequestDetails } from "../identity/access-review-spec.ts";
@@ -16,6 +17,7 @@ import { impersonate } from "../identity/impersonation.ts";
 import { wantedUser } from "../identity/impersonation-headers.ts";
 import { rejectionOf } from "../identity/rejection.ts";
 import { StorageError } from "@triarch/api-storage";
+import { isExtensionPath, type RouteExtension } from "../request/extension.ts";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { failureResponse } from "../codec/encode.ts";
 import { expectedStatus, statusOfStorageError, withoutUnsafeRetry } from "../request/failures.ts";
@@ -29,6 +31,7 @@ import { attributesOf, parseRequestInfo, type RequestInfo } from "../request/req
 export interface RequestHandlerOptions {
   readonly api: Api;
   readonly paths: PathHandler;
+  readonly extension?: RouteExtension | undefined;
   /** Default: the current one. */
   readonly release?: () => ServedRelease;
   /** Priority and fairness runs after authentication and before authorization. */
@@ -95,9 +98,10 @@ function filterChain(options: RequestHandlerOptions): Handle {
       const details = (): RequestDetails => detailsOf(info, searchParams);
       // A kubelet takes a 403 for a server that keeps no holder records, so no authorizer may give it one.
       const isOwnReport = pathname === holderReportPath && nodeNameOf(user) !== undefined;
-      if (!isOwnReport) await authorize(options, user, attributes, details);
+      const extension = isExtensionPath(pathname) ? options.extension : undefined;
+      if (!isOwnReport && extension === undefined) await authorize(options, user, attributes, details);
       if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" }, details);
-      audited?.allowed();
+      if (extension === undefined) audited?.allowed();
       const { method, url, headers, body, bodyStream, upgrade, signal } = raw;
       const request: ApiRequest = {
         method,
@@ -115,6 +119,7 @@ function filterChain(options: RequestHandlerOptions): Handle {
         auditAnnotations,
         release: options.release?.(),
       };
+      if (extension !== undefined) return handleExtension(options.api, extension, request, () => audited?.allowed());
       if (info.kind === "path") return options.paths(request);
       const api = raw.fencingToken === undefined ? options.api : await fencedApi(options.api, raw.fencingToken);
       return await handleResource(api, request, info);

@@ -2,6 +2,7 @@
 import { badRequest, StatusError } from "@triarch/apimachinery";
 import type { RequestAttributes } from "@triarch/auth";
 import { parseDurationMs } from "@triarch/etcd-server";
+import { isExtensionPath } from "../request/extension.ts";
 
 /** The default request timeout. It also limits how long a request holds seats after its response is ready. */
 export const requestTimeoutMs = 60_000;
@@ -11,10 +12,8 @@ const longRunningSubresources: ReadonlySet<string> = new Set(["attach", "exec", 
 
 /** Matches Kubernetes. Watches are not included: they start like a list and hold seats until they are initialized. */
 export function isLongRunning(attributes: RequestAttributes): boolean {
-  return (
-    attributes.kind === "resource" &&
-    (attributes.verb === "proxy" || longRunningSubresources.has(attributes.subresource))
-  );
+  if (attributes.kind === "path") return isExtensionPath(attributes.path);
+  return attributes.verb === "proxy" || longRunningSubresources.has(attributes.subresource);
 }
 
 /** A quarter of the client's `timeout` parameter (such as `30s`), and at most 15 s. */

@@ -19,6 +19,8 @@ import { serverLeases } from "../bootstrap/server-leases.ts";
 import { publishedAddress } from "../bootstrap/published-address.ts";
 import { reconcileRoles } from "../bootstrap/reconcile-roles.ts";
 import { prepareOpenApi } from "./prepare-openapi.ts";
+import { coreObjects } from "../handlers/extension-routes.ts";
+import type { RouteExtension } from "../request/extension.ts";
 import { HeartbeatStreams } from "../handlers/heartbeats.ts";
 import type { LargeObjectThreads } from "../large-objects/large-object-threads.ts";
 import { RowThread } from "../large-objects/row-thread.ts";
@@ -108,6 +110,7 @@ class RunningApiServer implements ApiServer {
   readonly #rows: RowThread;
   #largeObjects: LargeObjectThreads | undefined;
   #webhooks: WebhookClient | undefined;
+  #extension: RouteExtension | undefined;
   #remoteApis: RemoteApis | undefined;
   readonly #released = new AbortController();
   readonly #started = Promise.withResolvers<void>();
@@ -206,8 +209,11 @@ class RunningApiServer implements ApiServer {
     registerBuildInfo(metrics, kubernetesVersion);
     registerObjectCounts(metrics, this.#store);
     registerDrillResults(this.#platform, metrics, this.#store, registry.customResources);
+    const { store, startRouteExtension } = this.#options;
+    this.#extension = startRouteExtension?.({ store, objects: coreObjects(this.#store), logger });
     const handle = requestHandler({
       api,
+      extension: this.#extension,
       paths: pathHandler(this.#platform, {
         serviceAccountTokens: identity.serviceAccountTokens,
         metrics,
@@ -357,6 +363,7 @@ class RunningApiServer implements ApiServer {
     await this.#http?.close(Math.max(0, deadlineMs - this.#clock.monotonicMs()));
     this.#fairness?.close();
     await Promise.all([this.#largeObjects?.close(), this.#rows.close()]);
+    await this.#extension?.close();
     await this.#audit?.close();
     await this.#kubelets?.close();
     await Promise.all([this.#webhooks?.close(), this.#remoteApis?.close()]);

@@ -12,6 +12,7 @@ import type { TransportLimits } from "../transport/limits.ts";
 import type { ManifestOptions } from "../manifests/manifest-controller.ts";
 import type { ServiceAccountKeys } from "../identity/identity.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
+import type { StartRouteExtension } from "../request/extension.ts";
 import type { FaultSource } from "../request/fault-source.ts";
 import type { NodePortOptions } from "../services/node-ports.ts";
 import type { SecurityOptions } from "./security-config.ts";
@@ -62,6 +63,7 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly manifests?: ManifestOptions | undefined;
   /** Undefined: no audit log. */
   readonly audit?: AuditOptions | undefined;
+  readonly startRouteExtension?: StartRouteExtension | undefined;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   /** Served at /metrics/etcd. */

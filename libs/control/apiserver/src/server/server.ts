@@ -10,6 +10,7 @@ import type { ServerTls } from "../transport/app.ts";
 import type { ListenAddress } from "../transport/listeners.ts";
 import type { KubeletCredentials } from "../kubelet/kubelet-access.ts";
 import type { ManifestOptions } from "../manifests/manifest-controller.ts";
+import type { StartRouteExtension } from "../request/extension.ts";
 import type { NodePortOptions } from "../services/node-ports.ts";
 import { CredentialReloader } from "./credential-reload.ts";
 import { liveCredentials } from "./live-credentials.ts";
@@ -36,6 +37,8 @@ export interface ServerOptions extends StoreThreadOptions, SecurityOptions {
   readonly defaultTolerationSeconds?: number | undefined;
   readonly audit?: AuditOptions | undefined;
   readonly manifests?: ManifestOptions | undefined;
+  /** The program supplies it. */
+  readonly startRouteExtension?: StartRouteExtension | undefined;
 }
 
 export interface RunningApiServer {

@@ -1,6 +1,7 @@
 // One request and its response as Node delivers them, and their translation into a `RawRequest`.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Platform } from "@triarch/platform";
+import { isExtensionPath } from "../request/extension.ts";
 import type { RawRequest } from "../request/raw-request.ts";
 import type { ClientSignal } from "./client-signal.ts";
 import { http2StreamOf } from "./deadlines.ts";
@@ -12,7 +13,7 @@ export interface Exchange {
   readonly id: string;
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse;
-  /** A proxied body is streamed upstream, without being buffered or limited. */
+  /** The body is streamed upstream or to an extension, without being buffered or limited. */
   readonly isProxied: boolean;
 }
 
@@ -21,7 +22,8 @@ export const servedMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "POST"
 
 export function openExchange(platform: Platform, incoming: IncomingMessage, outgoing: ServerResponse): Exchange {
   const { headers } = incoming;
-  const isProxied = isProxyPath(incoming.url ?? "/");
+  const url = incoming.url ?? "/";
+  const isProxied = isProxyPath(url) || isExtensionPath(url);
   const stream = http2StreamOf(incoming);
   if (stream?.endAfterHeaders === false) {
     // HTTP/2 needs no header for a body to follow. With this one, later code can treat both protocols alike.

@@ -12,6 +12,8 @@ import {
   type LastSnapshot,
   type LeaderRecord,
   type SnapshotSchedule,
+  type VolumeBackups,
+  volumeBackupsOf,
 } from "@triarch/backups";
 import { durationText } from "@triarch/reporting";
 import { historyRisks, sharingProblems } from "./histories.ts";
@@ -36,6 +38,8 @@ export interface ScheduleReport {
   readonly history?: string | undefined;
   /** Every public key of age that opens new backups. So does `schedule.keyFile`. */
   readonly recipients?: readonly string[];
+  /** Absent if backups are off. */
+  readonly volumes?: VolumeBackups;
 }
 
 /** A backup is stale when two in a row are missing. This covers the time that one takes. */
@@ -70,6 +74,7 @@ export function scheduleReportOf(records: BackupRecords, cluster: ClusterConnect
     risks: [...backupRisks(schedule, records, deployment), ...ofHistories],
     history: records.history?.id,
     recipients: recipientsOfBackups(schedule, leader?.recoveryKey),
+    volumes: volumeBackupsOf(records, { isServer: deployment.preparesForLoss, ownDirectory: cluster.snapshotsDir }),
   };
 }
 

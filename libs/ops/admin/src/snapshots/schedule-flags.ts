@@ -22,6 +22,7 @@ export interface ScheduleOptions extends S3Options, ClusterTarget {
   readonly encryption?: boolean;
   readonly s3?: boolean;
   readonly compress?: boolean;
+  readonly volumes?: boolean;
   readonly s3Url?: string;
   readonly drillEvery?: string;
   readonly drillKeyFile?: string;
@@ -32,7 +33,7 @@ export interface ScheduleOptions extends S3Options, ClusterTarget {
 const s3Flags = ["s3Endpoint", "s3Region", "s3CredentialsFile", "s3CaFile", "s3Addressing"] as const;
 const valueFlags = [
   ...(["every", "continuous", "directory", "compress", "keyFile", "recipient", "drillEvery", "drillKeyFile"] as const),
-  ...(["keep", "keepAge", "keepHourly", "keepDaily", "keepWeekly", "s3Url"] as const),
+  ...(["keep", "keepAge", "keepHourly", "keepDaily", "keepWeekly", "s3Url", "volumes"] as const),
   ...s3Flags,
 ];
 
@@ -112,6 +113,7 @@ export function applyFlags(
     keepDaily: count(options.keepDaily, current.keepDaily),
     keepWeekly: count(options.keepWeekly, current.keepWeekly),
     s3: bucketOf(platform, current, options),
+    volumes: options.volumes ?? current.volumes,
     drillEvery,
     drillKeyFile: drillKeyFile === undefined ? keptDrillKey : resolve(drillKeyFile),
   };

@@ -8,6 +8,7 @@ import {
   policyOfSpec,
   type Protection,
   specOfPolicy,
+  withVolumeAgreement,
 } from "@triarch/backups";
 import { messageOf, OperationError, usageError, type Progress } from "@triarch/reporting";
 import type { Abortable, WithPlatform } from "@triarch/platform";
@@ -60,7 +61,8 @@ function wantedPolicy(
     throw usageError(`${flag} needs --every or --continuous, because no backups are scheduled`);
   const spec: BackupSpec =
     current === undefined ? { compress: deploymentOf(cluster).preparesForLoss } : specOfPolicy(current);
-  return policyOfSpec(applyFlags(cluster.platform, spec, options, protection), cluster.snapshotsDir);
+  const wanted = policyOfSpec(applyFlags(cluster.platform, spec, options, protection), cluster.snapshotsDir);
+  return withVolumeAgreement(wanted, records.policy);
 }
 
 async function asUsage<T>(read: () => Promise<T>): Promise<T> {

@@ -1,5 +1,6 @@
 // How the SDK sends and repeats its requests. Its own handler and its own back-off would bypass the platform.
 import type { Agent, ClientRequest, IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
 import type { S3ClientConfig } from "@aws-sdk/client-s3";
 import type { Platform } from "@triarch/platform";
 
@@ -11,7 +12,7 @@ interface SignedRequest {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | string[] | null>>;
   readonly headers: Record<string, string>;
-  readonly body?: string | Uint8Array;
+  readonly body?: string | Uint8Array | Readable;
 }
 
 const connectTimeoutMs = 5_000;
@@ -68,10 +69,17 @@ export class S3Transport {
 
   /** A large body waits for the server's consent, so that a rejection is not lost in a reset. */
   #sendBody(request: ClientRequest, { headers, body }: SignedRequest): void {
-    if ((headers["Expect"] ?? headers["expect"]) === undefined) return void request.end(body);
+    let isSent = false;
+    const sendOnce = (): void => {
+      if (isSent) return;
+      isSent = true;
+      if (body instanceof Readable) body.on("error", (error) => request.destroy(error)).pipe(request);
+      else request.end(body);
+    };
+    if ((headers["Expect"] ?? headers["expect"]) === undefined) return sendOnce();
     const send = (): void => {
       timer.cancel();
-      if (!request.writableEnded) request.end(body);
+      sendOnce();
     };
     const timer = this.#platform.timers.after(continueTimeoutMs, send);
     request.once("continue", send).once("close", () => timer.cancel());

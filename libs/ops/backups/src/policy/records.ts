@@ -18,12 +18,21 @@ export const backupKeys = {
   leader: `${backupKeyPrefix}leader`,
   /** A restore that does not know the current policy writes it. See `isRetentionHeld`. */
   hold: `${backupKeyPrefix}hold`,
+  volumeKey: `${backupKeyPrefix}volume-key`,
+  volumeUpkeep: `${backupKeyPrefix}volume-upkeep`,
+  /** The first files of a repository, while a server writes them. */
+  newRepository: (repository: string): string => `${backupKeyPrefix}new-repositories/${repository}`,
   /** The empty name stands for the leader. `directory` is absolute. */
   mount: (member: string, directory: string): string => `${backupKeyPrefix}mounts/${member}${directory}`,
   check: (member: string): string => `${backupKeyPrefix}checks/${member}`,
   directory: (member: string): string => `${backupKeyPrefix}directories/${member}`,
   publish: (member: string): string => `${backupKeyPrefix}publishes/${member}`,
 } as const;
+
+/** An API server writes it without a name, as a request. The leader names a key that a quorum of the servers has. */
+export interface VolumeKeyRecord {
+  readonly name?: string | undefined;
+}
 
 /** The last snapshot without a digest that a member has set out to publish. */
 export interface PublishRecord {

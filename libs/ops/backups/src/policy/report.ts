@@ -13,6 +13,7 @@ import {
   type LastSnapshot,
   type LeaderRecord,
   type Proposal,
+  type VolumeKeyRecord,
 } from "./records.ts";
 import { decodePolicy, type BackupPolicy } from "./schedule.ts";
 
@@ -35,6 +36,7 @@ export interface BackupRecords {
   readonly leader?: LeaderRecord | undefined;
   readonly isRetentionHeld?: boolean;
   readonly history?: HistoryRecord | undefined;
+  readonly volumeKey?: VolumeKeyRecord | undefined;
 }
 
 /** @param rows every key with the prefix `backupKeyPrefix`. @throws RangeError | SyntaxError for an invalid policy */
@@ -63,6 +65,7 @@ export function backupRecordsOf(rows: readonly StoredRow[]): BackupRecords {
     gap: read(backupKeys.gap),
     drill: read(backupKeys.drill),
     leader: read(backupKeys.leader),
+    volumeKey: read(backupKeys.volumeKey),
     isRetentionHeld: isRetentionHeld((key) => byKey.get(key)),
   };
 }

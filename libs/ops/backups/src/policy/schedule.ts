@@ -26,6 +26,8 @@ export interface SnapshotSchedule extends Retention, Protection {
   readonly s3?: S3Location | undefined;
   /** Whether changes are archived between snapshots. Absent: only to the directory, and only on a server. */
   readonly continuous?: boolean | undefined;
+  /** Whether the files of local-path volumes are saved. Absent: the operator has not decided. */
+  readonly volumes?: boolean | undefined;
   /** The schedule of the drill `point-in-time-restore`. `keyFile` is the private key, on each server. */
   readonly drill?: { readonly intervalMs: number; readonly keyFile?: string | undefined } | undefined;
 }

@@ -17,6 +17,7 @@ export interface BackupSpec {
   readonly recipients?: readonly string[] | undefined;
   readonly keyFile?: string | undefined;
   readonly s3?: S3Location | undefined;
+  readonly volumes?: boolean | undefined;
   readonly drillEvery?: string | undefined;
   readonly drillKeyFile?: string | undefined;
 }
@@ -39,6 +40,7 @@ export function specOfPolicy(policy: BackupPolicy | undefined): BackupSpec {
     recipients,
     keyFile,
     s3,
+    volumes: policy.volumes,
     drillEvery: drill && exactDuration(drill.intervalMs),
     drillKeyFile: drill?.keyFile,
   };
@@ -66,6 +68,7 @@ export function policyOfSpec(spec: BackupSpec, defaultDirectory: string): Backup
     recipients,
     keyFile,
     s3,
+    volumes: spec.volumes,
     drill: drillIntervalMs === undefined ? undefined : { intervalMs: drillIntervalMs, keyFile: spec.drillKeyFile },
   };
   return checkSchedule(withoutUndefined(policy));

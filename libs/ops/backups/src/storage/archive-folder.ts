@@ -9,6 +9,7 @@ import type { StoredFile } from "../catalog/catalog.ts";
 import { historiesFolder } from "../catalog/history-names.ts";
 import { changesFolder, recoveryFolder } from "../catalog/names.ts";
 import { segmentBytesMax } from "../format/segment.ts";
+import { volumesFolder } from "../policy/volumes.ts";
 
 export interface ArchiveFolder extends Disposable {
   /** A path or an s3:// URL. */
@@ -21,6 +22,8 @@ export interface ArchiveFolder extends Disposable {
 const statsAtOnce = 64;
 /** Three pages, which is what listing the folders together saves. */
 const otherObjectsMax = 3_000;
+/** Beside volumes, a page is this much longer than the last listing, so that it is not filled with their names. */
+const pageSlack = 50;
 const folders = ["", changesFolder, recoveryFolder, historiesFolder];
 
 export function directoryArchive(directory: string, { platform }: WithPlatform): ArchiveFolder {
@@ -49,6 +52,8 @@ export async function bucketArchive(
 export interface BucketListing {
   readonly files: StoredFile[];
   readonly requestCount: number;
+  /** For the next listing of all folders together. Absent: the largest. */
+  readonly pageSize?: number | undefined;
 }
 
 /** Lists each folder by itself. */
@@ -61,17 +66,22 @@ export async function listBucket(folder: S3Folder, names: readonly string[] = fo
   return { files: pages.flat(), requestCount: pages.length };
 }
 
-/** Lists all folders together, normally in one request. @returns undefined if other objects make that the dearer way */
-export async function listBucketAtOnce(folder: S3Folder): Promise<BucketListing | undefined> {
+/**
+ * Lists all folders together, normally in one request. It ends at the volumes' folder, which sorts after them.
+ * @returns undefined if other objects make that the dearer way
+ */
+export async function listBucketAtOnce(folder: S3Folder, pageSize = 1_000): Promise<BucketListing | undefined> {
   const files: StoredFile[] = [];
   let [requestCount, otherCount] = [0, 0];
-  for await (const page of folder.pages({ isRecursive: true })) {
+  for await (const page of folder.pages({ isRecursive: true, pageSize })) {
     const own = page.filter(({ name }) =>
       folders.some((known) => name.startsWith(`${known}triarch-`) && !name.includes("/", known.length)),
     );
     files.push(...own);
     requestCount += 1;
-    otherCount += page.length - own.length;
+    otherCount += page.filter(({ name }) => !name.startsWith(volumesFolder)).length - own.length;
+    if (page.at(-1)?.name.startsWith(volumesFolder) === true)
+      return { files, requestCount, pageSize: Math.min(1_000, files.length + otherCount + pageSlack) };
     if (otherCount > otherObjectsMax) return undefined;
   }
   return { files, requestCount };

@@ -34,6 +34,7 @@ export class Transfers {
   #bucket: { readonly key: string; readonly folder: Promise<S3Folder> } | undefined;
   /** A location that holds many objects of other programs. */
   #crowdedUrl: string | undefined;
+  #pageSize: number | undefined;
 
   constructor(platform: Platform) {
     this.#platform = platform;
@@ -62,7 +63,8 @@ export class Transfers {
   list(location: S3Location, only?: string): Promise<BucketListing> {
     return this.#using(location, async (folder) => {
       if (only !== undefined) return listBucket(folder, [only]);
-      const listing = this.#crowdedUrl === location.url ? undefined : await listBucketAtOnce(folder);
+      const listing = this.#crowdedUrl === location.url ? undefined : await listBucketAtOnce(folder, this.#pageSize);
+      this.#pageSize = listing?.pageSize;
       if (listing === undefined) this.#crowdedUrl = location.url;
       return listing ?? listBucket(folder);
     });

@@ -31,6 +31,7 @@ export const backupSchema = {
     recipients: { type: "array", items: { type: "string" }, description: "Public keys of age to encrypt for." },
     keyFile: text("A hexadecimal key on each server, in place of recipients."),
     s3: { type: "object", required: ["url"], description: "A bucket to upload to.", properties: s3 },
+    volumes: flag("Also save the files of local-path volumes. It is set with the first bucket or directory."),
     drillEvery: text("The interval of the drill point-in-time-restore."),
     drillKeyFile: text("The private key for that drill, on each server."),
   } satisfies Record<keyof BackupSpec, object>,

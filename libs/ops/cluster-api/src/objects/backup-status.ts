@@ -1,5 +1,5 @@
 // `status.backup` of the Cluster object.
-import type { BackupSpec } from "@triarch/backups";
+import type { BackupSpec, VolumeBackups } from "@triarch/backups";
 
 export interface BackupStatus {
   readonly phase: "Accepted" | "Checking" | "Rejected";
@@ -17,5 +17,9 @@ export interface BackupStatus {
   readonly lastSnapshot?: string | undefined;
   readonly lastGap?: { readonly from: string; readonly until: string } | undefined;
   readonly lastDrill?: { readonly time: string; readonly passed: boolean; readonly detail: string } | undefined;
+  /** Where the files of local-path volumes are saved, or why they are not. Absent in a status that 0.6.0 stored. */
+  readonly volumes?: VolumeBackups | undefined;
+  /** The first volume waits for the leader to create and distribute the key of its repository. */
+  readonly awaitsVolumeKey?: true | undefined;
   readonly error?: string | undefined;
 }

@@ -82,6 +82,8 @@ const backup = fields<BackupStatus>({
   lastSnapshot: text,
   lastGap: fields<BackupStatus["lastGap"]>({ from: text, until: text }),
   lastDrill: fields<BackupStatus["lastDrill"]>({ time: text, passed: flag, detail: text }),
+  volumes: fields<BackupStatus["volumes"]>({ location: text, reason: oneOf("noDestination", "notAgreed", "declined") }),
+  awaitsVolumeKey: flag,
   error: text,
 });
 

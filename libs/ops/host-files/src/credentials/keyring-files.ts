@@ -6,6 +6,7 @@ import {
   authorityNames,
   emptyKeyring,
   trustedCertificates,
+  withVolumeKeys,
   type Authority,
   type Keyring,
   type RecoveryKey,
@@ -28,6 +29,8 @@ import type { Platform, WithPlatform } from "@triarch/platform";
 
 export const keyringName = "keyring.json";
 export const secretsKeysName = "secrets-encryption.json";
+/** A second copy of the volume keys. Release 0.6.0 may drop them from the keyring, and leaves this file alone. */
+const volumeKeysName = "volume-keys.json";
 
 /** A supervisor reads the keyring in each pass, and validating it would be most of its idle work. */
 let lastRead: { readonly content: string; readonly keyring: Keyring } | undefined;
@@ -74,16 +77,17 @@ export function trustDigest(caPem: string): string {
 }
 
 /** Makes the files agree with the keyring. It may be interrupted and repeated. */
-export async function installKeyring(
-  platform: Platform,
-  pki: string,
-  { authorities, serviceAccount, secrets }: Keyring,
-): Promise<void> {
+export async function installKeyring(platform: Platform, pki: string, keyring: Keyring): Promise<void> {
+  const { authorities, serviceAccount, secrets } = keyring;
   const replace = async (name: string, content: string): Promise<void> => {
     if ((await readOptionalFile(join(pki, name), { platform })) !== content)
       await writePrivateFile(join(pki, name), content, { platform });
   };
   await replace(secretsKeysName, secretsKeysText(secrets));
+  const whole = withVolumeKeys(keyring, await readSpareVolumeKeys(platform, pki));
+  // The serial stays, because this keyring may be outdated in other ways. A merge spreads the keys all the same.
+  if (whole !== keyring) await writeKeyring(pki, { ...whole, serial: keyring.serial }, { platform });
+  if (whole.volumeKeys !== undefined) await replace(volumeKeysName, JSON.stringify(whole.volumeKeys));
   const { keyPem = await ensureSigningKey(pki, "sa", { platform }), nextPem = [], former = [] } = serviceAccount ?? {};
   const verifying = [...[keyPem, nextPem].flat().map(publicHalfOf), ...former.map(({ publicKeyPem }) => publicKeyPem)];
   await replace("sa.pub", [...new Set(verifying)].join(""));
@@ -101,6 +105,11 @@ export async function installKeyring(
       continue;
     await writeKeyPair(paths, { certificatePem: bundleOf(authority), keyPem: authority.issuer.keyPem }, { platform });
   }
+}
+
+async function readSpareVolumeKeys(platform: Platform, pki: string): Promise<readonly SecretsKey[]> {
+  const keys = parseQuietly((await readOptionalFile(join(pki, volumeKeysName), { platform })) ?? "");
+  return Array.isArray(keys) ? keys.filter(isSecretsKey) : [];
 }
 
 export function publicHalfOf(keyPem: string): string {
@@ -166,6 +175,7 @@ function validated(keyring: Keyring): Keyring {
   if (serviceAccount !== undefined) publicHalfOf(serviceAccount.keyPem);
   if (keyring.recovery !== undefined && !isRecoveryKey(keyring.recovery))
     throw new Error("the recovery key is invalid");
+  if (keyring.volumeKeys?.every(isSecretsKey) === false) throw new Error("a volume key is invalid");
   return keyring;
 }
 

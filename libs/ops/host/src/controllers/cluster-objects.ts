@@ -156,6 +156,7 @@ export class ClusterObjects {
       storeId: view.quorum.storeId,
       etcdUrl: view.leader.endpoint.etcdUrl,
       defaultDirectory: topology.paths.snapshots,
+      isServer: !topology.isLocal,
       mayWriteSpec: !this.#isRollingOut,
     });
   }

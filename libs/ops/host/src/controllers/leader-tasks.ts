@@ -8,6 +8,7 @@ import { deploymentOf } from "./deployment.ts";
 import { RecoveryKeyTask } from "./keys/recovery-key-task.ts";
 import { RemovedServersTask } from "./keys/removed-servers.ts";
 import { RotationTask } from "./keys/rotation-task.ts";
+import { VolumeKeyTask } from "./keys/volume-key-task.ts";
 import { DrillTask } from "./drills/drill-task.ts";
 import { PoolTask } from "./pools/pool-task.ts";
 import { HealingTask } from "./lifecycle/healing-task.ts";
@@ -39,6 +40,7 @@ function allTasks(): readonly TaskEntry[] {
   const { cluster, membership, rotation, maintenance, nodePool, drill } = clusterControllers;
   return [
     { task: new RecoveryKeyTask(), user: rotation },
+    { task: new VolumeKeyTask(), user: rotation },
     { task: new RotationTask(), user: rotation },
     { task: new RemovedServersTask(), user: membership },
     { task: new MaintenanceTask(), user: maintenance },

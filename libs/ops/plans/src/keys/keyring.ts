@@ -8,6 +8,7 @@
 //  I2. A key that encrypts Secrets is never dropped, so every older backup stays readable.
 //  I3. The recovery key merges by its own version, so an export neither disturbs a rotation nor is undone by one.
 //  I4. Until the old CAs are retired, their keys can sign any identity, so no further server is enrolled.
+//  I5. A volume key is never dropped, so every repository of a volume stays readable.
 
 export const authorityNames = ["ca", "etcd-ca", "peer-ca", "front-proxy-ca"] as const;
 export type AuthorityName = (typeof authorityNames)[number];
@@ -84,13 +85,15 @@ export interface Keyring {
   readonly secrets: SecretsKeys;
   /** Absent in a local cluster, and in the keyring of 0.3.0. */
   readonly recovery?: RecoveryKey | undefined;
+  /** The passwords of the volumes' repositories derive from these. Absent until a volume is saved. */
+  readonly volumeKeys?: readonly SecretsKey[] | undefined;
 }
 
 export const emptyKeyring: Keyring = { formatVersion: 1, serial: 0, authorities: {}, secrets: { keys: [] } };
 
 /** Such a keyring has no file, so that the backups of all servers carry the same files. */
-export function isEmptyKeyring({ serial, secrets, recovery }: Keyring): boolean {
-  return serial === 0 && secrets.keys.length === 0 && recovery === undefined;
+export function isEmptyKeyring({ serial, secrets, recovery, volumeKeys }: Keyring): boolean {
+  return serial === 0 && secrets.keys.length === 0 && recovery === undefined && volumeKeys === undefined;
 }
 
 /** @returns undefined if any member may receive the keyring (I4) */
@@ -142,7 +145,7 @@ export function withoutExpiredKeys(keyring: Keyring, nowMs: number): Keyring | u
   return { ...keyring, serial: keyring.serial + 1, serviceAccount: { ...signing, former } };
 }
 
-/** The newer of two, with the Secrets' keys of both (I2). Two leaders may have written the same serial. */
+/** The newer of two, with the Secrets' keys (I2) and volume keys (I5) of both. Two leaders may have written the same serial. */
 export function mergeKeyrings(left: Keyring, right: Keyring): Keyring {
   const withoutRecovery = (keyring: Keyring): Keyring => ({ ...keyring, recovery: undefined });
   const order =
@@ -150,7 +153,8 @@ export function mergeKeyrings(left: Keyring, right: Keyring): Keyring {
     compareJson(withoutRecovery(left), withoutRecovery(right)) ||
     compareJson(left, right);
   const [newer, older] = order < 0 ? [right, left] : [left, right];
-  return withRecoveryKey(withSecretsKeys(newer, older.secrets.keys), older.recovery);
+  const merged = withVolumeKeys(withSecretsKeys(newer, older.secrets.keys), older.volumeKeys);
+  return withRecoveryKey(merged, older.recovery);
 }
 
 /** Takes `offered` if it is the newer recovery key (I3). */
@@ -173,6 +177,13 @@ export function withSecretsKeys(keyring: Keyring, keys: readonly SecretsKey[]): 
   const added = keys.filter(({ name }) => !secrets.keys.some((known) => known.name === name));
   if (added.length === 0) return keyring;
   return { ...keyring, serial: serial + 1, secrets: { ...secrets, keys: [...secrets.keys, ...added] } };
+}
+
+/** The higher serial makes a server of 0.6.0, which does not merge these keys, take the keyring that has them. */
+export function withVolumeKeys(keyring: Keyring, keys: readonly SecretsKey[] = []): Keyring {
+  const { volumeKeys = [], serial } = keyring;
+  const added = keys.filter(({ name }) => !volumeKeys.some((known) => known.name === name));
+  return added.length === 0 ? keyring : { ...keyring, serial: serial + 1, volumeKeys: [...volumeKeys, ...added] };
 }
 
 function inPhase(keyring: Keyring, phase: KeyPhase, change: (authority: Authority) => Authority): Keyring {

@@ -40,6 +40,7 @@ import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/s
 import { withStoreMembers } from "../stores/store-servers.ts";
 import { localTarget, nextSteps, serverTarget, withOriginal, type Target } from "../stores/target.ts";
 import { validateBundle, type BundleChecks } from "./validate-bundle.ts";
+import { volumeSourcesEditor } from "./volume-sources.ts";
 import { openWorkspace } from "../stores/workspace.ts";
 
 export interface ClusterRestoreOptions extends SourceOptions, KeyOptions, BundleChecks, FirstServerOptions {
@@ -141,7 +142,13 @@ export async function restoreCluster(
     dropUnreadable: options.dropUnreadable === true,
     omit: [...electionLeases, witnessRoster],
   });
-  const editing = new EditingReview(review, [...editors, inSnapshot], encryption, move?.rows);
+  const sources = volumeSourcesEditor(
+    platform,
+    snapshot,
+    options,
+    found.kind === "empty" ? undefined : found.spec.clusterId,
+  );
+  const editing = new EditingReview(review, [...editors, sources, inSnapshot], encryption, move?.rows);
   await progress.step(
     "Validating and writing rows",
     (step) => {

@@ -1,5 +1,5 @@
 // The keys that a restore leaves in the data directory. It brings back the objects of the past, but no key that has been
-// replaced since, and it loses no key of Secrets and no revocation.
+// replaced since, and it loses no key of Secrets or volumes and no revocation.
 import { hash } from "node:crypto";
 import { join } from "node:path";
 import type { Attachments } from "@triarch/backups";
@@ -10,6 +10,7 @@ import {
   isEmptyKeyring,
   withRecoveryKey,
   withSecretsKeys,
+  withVolumeKeys,
   type Keyring,
   type SecretsKeys,
 } from "@triarch/plans";
@@ -78,8 +79,10 @@ export async function restoredKeys(
   // An older backup does not bring back the private half of a recovery key that has been exported since.
   const recoveryKeys = isSameCluster ? [present.recovery, bundled.recovery] : [];
   // That key opens the original's later backups too.
-  const keyring =
+  const withRecovery =
     options.copy === true ? { ...restored, recovery: undefined } : recoveryKeys.reduce(withRecoveryKey, restored);
+  const volumeKeys = [present.volumeKeys, bundled.volumeKeys, imported?.volumeKeys];
+  const keyring = volumeKeys.reduce<Keyring>(withVolumeKeys, withRecovery);
 
   const files = new Map<string, Uint8Array | string>();
   const remove: string[] = [];

@@ -31,6 +31,11 @@ export class EditableRows {
     return [...this.#values.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
 
+  /** The stored bytes of a row that is no object. */
+  value(key: string): Uint8Array | undefined {
+    return this.#values.get(key);
+  }
+
   /** Leaves out those that cannot be decoded. */
   *objects(prefix: string): Generator<[key: string, object: JsonObject]> {
     for (const key of this.keys(prefix)) {

@@ -14,7 +14,7 @@ import {
 } from "@triarch/backups";
 import { utf8 } from "@triarch/base";
 import { keyringName } from "@triarch/host-files";
-import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, type Keyring } from "@triarch/plans";
+import { isEmptyKeyring, mergeKeyrings, withSecretsKeys, withVolumeKeys, type Keyring } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import { encodeLedger, mergeLedgers } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
@@ -86,7 +86,8 @@ export function withRecoveryFiles(
   let keyring: Keyring = bundledKeyring(combined);
   for (const file of older)
     if (file.series === newest.series) keyring = mergeKeyrings(keyring, bundledKeyring(file.files));
-  for (const files of sources) keyring = withSecretsKeys(keyring, bundledKeyring(files).secrets.keys);
+  for (const { secrets, volumeKeys } of sources.map((files) => bundledKeyring(files)))
+    keyring = withVolumeKeys(withSecretsKeys(keyring, secrets.keys), volumeKeys);
   if (!isEmptyKeyring(keyring)) combined.set(`pki/${keyringName}`, utf8(JSON.stringify(keyring)));
   // Nothing expires here, since this machine's clock may be wrong.
   combined.set("pki/ledger.json", utf8(encodeLedger(mergeLedgers(sources.map(bundledLedger), 0))));

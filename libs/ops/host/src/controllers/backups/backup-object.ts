@@ -24,6 +24,8 @@ export interface BackupPass {
   readonly storeId: string;
   readonly etcdUrl: string;
   readonly defaultDirectory: string;
+  /** False in a local cluster. */
+  readonly isServer?: boolean;
   /** A change of the spec would interrupt a rollout of settings. */
   readonly mayWriteSpec: boolean;
 }
@@ -37,12 +39,12 @@ export class BackupObject {
   }
 
   async sync(pass: BackupPass): Promise<void> {
-    const { kube, cluster, storeId, defaultDirectory, mayWriteSpec } = pass;
+    const { kube, cluster, storeId, defaultDirectory, isServer, mayWriteSpec } = pass;
     const { clock } = this.#ports;
     const [spec, status] = [cluster.spec?.backup, cluster.status?.backup];
     const request = backupRequestOf(cluster);
     const isSeen = isDeepStrictEqual(spec ?? {}, status?.observedSpec) && status?.requestId === (request?.id ?? "");
-    const isSettled = isSeen && status.phase !== "Checking";
+    const isSettled = isSeen && status.phase !== "Checking" && status.awaitsVolumeKey !== true;
     if (isSettled && clock.monotonicMs() - this.#readAtMs < restMs) return;
     const records = await this.#read(pass);
     this.#readAtMs = clock.monotonicMs();
@@ -53,7 +55,14 @@ export class BackupObject {
       isMirror: isUnseenMirror(cluster),
       generation: cluster.metadata.generation,
     };
-    const plan = planBackup({ ...object, records, storeId, defaultDirectory, newId: this.#ports.random.uuid() });
+    const plan = planBackup({
+      ...object,
+      records,
+      storeId,
+      defaultDirectory,
+      isServer,
+      newId: this.#ports.random.uuid(),
+    });
     if (plan.kind === "mirror") {
       if (mayWriteSpec) await kube.update(objectRefs.clusters, withMirroredBackup(cluster, plan.spec));
       return;

@@ -6,6 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import {
   policyOfSpec,
   specOfPolicy,
+  volumeBackupsOf,
+  withVolumeAgreement,
   type BackupPolicy,
   type BackupRecords,
   type BackupSpec,
@@ -24,6 +26,8 @@ export interface BackupView {
   readonly records: BackupRecords;
   readonly storeId: string;
   readonly defaultDirectory: string;
+  /** False in a local cluster. */
+  readonly isServer?: boolean | undefined;
   /** For a proposal, if one is needed. */
   readonly newId: string;
 }
@@ -47,7 +51,8 @@ export function planBackup(view: BackupView): BackupPlan {
   const report = (phase: BackupStatus["phase"], message = "", proposalId?: string) => {
     const seen = { storeId, observedSpec: spec ?? {}, observedGeneration: view.generation, policyRevision, proposalId };
     const requestId = request?.id ?? "";
-    return { kind: "report", status: { phase, message, ...seen, requestId, ...healthOf(records) } } as const;
+    const status = { phase, message, ...seen, requestId, ...healthOf(records), ...volumesOf(view) };
+    return { kind: "report", status } as const;
   };
   const state = stateOf(view);
   switch (state.kind) {
@@ -113,10 +118,15 @@ function wantedPolicy(
   if (dropsKeys && request?.isPlain !== true)
     return "it would turn encryption off; if that is intended, set recipients to an empty list";
   try {
-    return policyOfSpec(spec, defaultDirectory);
+    return withVolumeAgreement(policyOfSpec(spec, defaultDirectory), records.policy);
   } catch (error) {
     return messageOf(error);
   }
+}
+
+function volumesOf({ records, isServer, defaultDirectory: ownDirectory }: BackupView): Partial<BackupStatus> {
+  const isAwaited = records.volumeKey !== undefined && records.volumeKey.name === undefined;
+  return { volumes: volumeBackupsOf(records, { isServer, ownDirectory }), ...(isAwaited && { awaitsVolumeKey: true }) };
 }
 
 function healthOf({ last, destinations, gap, drill }: BackupRecords): Partial<BackupStatus> {
