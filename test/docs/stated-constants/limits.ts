@@ -14,6 +14,7 @@ const largeDocuments = constantsOf("libs/control/apiserver/src/request/large-doc
 const largeThreads = constantsOf("libs/control/apiserver/src/large-objects/large-object-threads.ts");
 const storedObject = constantsOf("libs/kube/api-storage/src/stored-object.ts");
 const workCatalogue = constantsOf("test/hostile/work/catalogue.ts");
+const largeWrites = constantsOf("libs/control/apiserver/src/large-objects/large-writes.ts");
 const jobThread = constantsOf("libs/control/apiserver/src/large-objects/job-thread.ts");
 const hostSpec = constantsOf("libs/ops/host-files/src/specs/host-spec.ts");
 const nodePorts = assertDefined(parsePortRange(settingDefaults.serviceNodePortRange), "the default is a range");
@@ -140,7 +141,9 @@ export const limits: readonly Statement[] = [
   states`from the store stay for ${ring.number("holdMs")}`,
   states`Objects with ${largeDocuments.number("largeValuesMin")} values`,
   states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
-  states`for a new pod at ${largeThreads.number("largePodValuesMin")}`,
+  states`for a new pod at ${largeWrites.number("largePodValuesMin")}`,
+  states`Endpoints and EndpointSlices, it starts at ${largeWrites.number("largeAddressValuesMin")}`,
+  states`Services and NetworkPolicies at ${largeWrites.number("largeRangeValuesMin")}`,
   states`converts stored protobuf of ${storedObject.number("convertedAheadBytesMin")} or more`,
   states`holds that thread for more than ${workCatalogue.number("stallMsMax")} of CPU`,
   states`API | ${transport.number("connectionsMax")}, or ${transport.number("descriptorShare")}`,

@@ -1,3 +1,4 @@
+import { addressCases } from "./address-cases.ts";
 import { decodingCases, patchCases, validationCases } from "./built-in-cases.ts";
 import { customCases, ordinaryCases } from "./custom-cases.ts";
 import { extensionCases } from "./extension-cases.ts";
@@ -12,6 +13,7 @@ export const catalogue = [
   ordinaryCases,
   decodingCases,
   validationCases,
+  addressCases,
   patchCases,
   customCases,
   limitCases,

@@ -1,29 +1,25 @@
 // Sends the requests for objects with many values to worker threads, where the limits on work are higher. Writes and
 // reads have a thread each, so that an expensive write does not hold up the watches. ADR 20.
-import { decodeProtobuf, isProtobuf, type ResourceInfo } from "@triarch/api";
+import type { ResourceInfo } from "@triarch/api";
 import { isCorruptRow } from "@triarch/api-storage";
 import { type JsonObject, requestEntityTooLarge, StatusError } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import { negotiate } from "../codec/accept.ts";
 import type { EncodeElsewhere } from "../codec/encode-item.ts";
-import { isLargeJson, largeValuesMin } from "../request/large-documents.ts";
+import { isLargeJson } from "../request/large-documents.ts";
 import type { Handler, LargeObjects, ResourceCall } from "../handlers/api.ts";
-import { isCausedByStorage } from "../request/failures.ts";
-import type { ApiRequest, ApiResponse } from "../request/response.ts";
+import type { ApiResponse } from "../request/response.ts";
 import type { ConvertStored } from "../resources/convert-stored.ts";
 import { convertedOf, isConverted, storedResource } from "../resources/stored-version.ts";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { JobThread, OutOfMemory } from "./job-thread.ts";
+import { isLargeBody, isOverWorkLimit, valuesMinOf } from "./large-writes.ts";
 import { commonCalls, mainCalls } from "./main-calls.ts";
 import type { SentResource } from "./protocol.ts";
 import { isMovable } from "../request/movable.ts";
 
 /** Each holds a body and a seat of flow control. Further writes get 429. */
 const writesWaitingPerUserMax = 64;
-/** Defaults and admission multiply the values of a new pod's containers. */
-const largePodValuesMin = 4_000;
-/** Shorter YAML has few values unless it has many commas or brackets. */
-const largeYamlBytesMin = 64 * 1024;
 
 export class LargeObjectThreads implements LargeObjects {
   readonly #webhooks: Pick<WebhookClient, "postText">;
@@ -42,7 +38,8 @@ export class LargeObjectThreads implements LargeObjects {
   handle(call: ResourceCall, handler: Handler): Promise<ApiResponse> {
     const { request, info, resource } = call;
     if (!isMovable(resource, info.verb, info.subresource)) return handler(call);
-    if (isLargeBody(request, valuesMinOf(call)) || decodesLargeObject(call)) return this.#handleElsewhere(call);
+    const valuesMin = valuesMinOf(call);
+    if (isLargeBody(request, valuesMin) || decodesLargeObject(call, valuesMin)) return this.#handleElsewhere(call);
     const warningCount = request.warnings.length;
     // Defaults, copies and costly schemas show only on the way, and before anything is stored.
     return handler(call).catch((error: unknown) => {
@@ -105,33 +102,11 @@ export class LargeObjectThreads implements LargeObjects {
   }
 }
 
-function isOverWorkLimit(error: unknown): boolean {
-  return error instanceof StatusError && error.status.reason === "RequestEntityTooLarge" && !isCausedByStorage(error);
-}
-
-function valuesMinOf({ info, resource }: ResourceCall): number {
-  return info.verb === "create" && resource.group === "" && resource.kind === "Pod"
-    ? largePodValuesMin
-    : largeValuesMin;
-}
-
-function isLargeBody({ body, headers }: ApiRequest, valuesMin: number): boolean {
-  if (body.length < 2 * valuesMin) return false;
-  const isYaml = /yaml/i.test(headers["content-type"] ?? "");
-  if (!isProtobuf(body)) return (isYaml && body.length >= largeYamlBytesMin) || isLargeJson(body, valuesMin);
-  try {
-    decodeProtobuf(body, undefined, valuesMin);
-    return false;
-  } catch (error) {
-    return isOverWorkLimit(error);
-  }
-}
-
 /** The cache may lag or be loading. The main thread then handles the object, and pauses between the stages. */
-function decodesLargeObject({ api, request, info, resource }: ResourceCall): boolean {
+function decodesLargeObject({ api, request, info, resource }: ResourceCall, valuesMin: number): boolean {
   const stored = info.name === "" ? undefined : api.registry.store.peek(storedResource(resource), info);
   try {
-    if (stored === undefined || !isLargeJson(stored.json())) return false;
+    if (stored === undefined || !isLargeJson(stored.json(), valuesMin)) return false;
   } catch (error) {
     if (isCorruptRow(error)) return false;
     throw error;

@@ -1,0 +1,59 @@
+// Decides from a request's bytes whether a worker handles it. Some kinds cost several times as much for each value.
+import { decodeProtobuf, isProtobuf } from "@triarch/api";
+import { StatusError } from "@triarch/apimachinery";
+import type { ResourceCall } from "../handlers/api.ts";
+import { isCausedByStorage } from "../request/failures.ts";
+import { isLargeJson, largeValuesMin } from "../request/large-documents.ts";
+import type { ApiRequest } from "../request/response.ts";
+
+/** Defaults and admission multiply the values of a new pod's containers. */
+const largePodValuesMin = 4_000;
+/** Validating an IPv6 address takes about 15 µs, and a range twice that. A slice of 100 endpoints stays below this. */
+const largeAddressValuesMin = 2_000;
+const largeRangeValuesMin = 600;
+/** Shorter YAML has few values unless it has many commas, brackets or lines. */
+const largeYamlBytesMin = 64 * 1024;
+
+const valuesMinByKind: ReadonlyMap<string, number> = new Map([
+  ["Endpoints", largeAddressValuesMin],
+  ["EndpointSlice", largeAddressValuesMin],
+  ["NetworkPolicy", largeRangeValuesMin],
+  ["Service", largeRangeValuesMin],
+]);
+
+/** The number of values from which the request's body, or the stored object, counts as large. */
+export function valuesMinOf({ info, resource }: ResourceCall): number {
+  if (resource.custom !== undefined || info.verb === "get") return largeValuesMin;
+  if (resource.kind === "Pod" && info.verb === "create") return largePodValuesMin;
+  return valuesMinByKind.get(resource.kind) ?? largeValuesMin;
+}
+
+export function isLargeBody({ body, headers }: ApiRequest, valuesMin: number): boolean {
+  const type = headers["content-type"] ?? "";
+  if (valuesMin < largeValuesMin && hidesValues(type, body, valuesMin)) return true;
+  if (body.length < 2 * valuesMin) return false;
+  if (!isProtobuf(body))
+    return (/yaml/i.test(type) && body.length >= largeYamlBytesMin) || isLargeJson(body, valuesMin);
+  try {
+    decodeProtobuf(body, undefined, valuesMin);
+    return false;
+  } catch (error) {
+    return isOverWorkLimit(error);
+  }
+}
+
+export function isOverWorkLimit(error: unknown): boolean {
+  return error instanceof StatusError && error.status.reason === "RequestEntityTooLarge" && !isCausedByStorage(error);
+}
+
+/** Whether the body may make many values without commas: by copies, by aliases, or one on each line. */
+function hidesValues(type: string, body: Uint8Array, valuesMin: number): boolean {
+  if (!/yaml|json-patch/i.test(type)) return false;
+  const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1");
+  // An escape can spell the operation too.
+  if (/json-patch/i.test(type)) return /"copy"|\\u00[67]/.test(text);
+  return (
+    (/(?:^|[\s,:[{\0])&[^\s&]/.test(text) && text.includes("*")) ||
+    text.split(/\r\n?|\n/, valuesMin).length === valuesMin
+  );
+}
