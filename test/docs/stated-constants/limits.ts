@@ -143,6 +143,7 @@ export const limits: readonly Statement[] = [
   states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
   states`for a new pod at ${largeWrites.number("largePodValuesMin")}`,
   states`Endpoints and EndpointSlices, it starts at ${largeWrites.number("largeAddressValuesMin")}`,
+  states`values or ${largeWrites.number("largeIpv6AddressesMin")} IPv6 addresses`,
   states`Services and NetworkPolicies at ${largeWrites.number("largeRangeValuesMin")}`,
   states`converts stored protobuf of ${storedObject.number("convertedAheadBytesMin")} or more`,
   states`holds that thread for more than ${workCatalogue.number("stallMsMax")} of CPU`,

@@ -41,7 +41,8 @@ export const addressCases: readonly WorkCase[] = [
     const from = `[&p ${peer}${", *p".repeat(100)}]`;
     return post(policies, `metadata: {name: a5}\nspec: {podSelector: {}, ingress: [{from: ${from}}]}`, "yaml");
   }),
-  work("addresses: a slice on the main thread", 201, () => slice("a6", 1_900)),
+  work("addresses: a slice on the main thread", 201, () => slice("a6", 500)),
+  work("addresses: a slice with few other values", 201, () => slice("a10", 1_900)),
   work("addresses: a slice on a worker", 201, () => slice("a7", 9_500)),
   work("addresses: a Service on the main thread", 201, () => service("a8", 570)),
   work("addresses: a Service on a worker", 201, () => service("a9", 9_900)),

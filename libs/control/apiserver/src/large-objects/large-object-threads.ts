@@ -13,7 +13,7 @@ import type { ConvertStored } from "../resources/convert-stored.ts";
 import { convertedOf, isConverted, storedResource } from "../resources/stored-version.ts";
 import type { WebhookClient } from "../tunnel/webhook-client.ts";
 import { JobThread, OutOfMemory } from "./job-thread.ts";
-import { isLargeBody, isOverWorkLimit, valuesMinOf } from "./large-writes.ts";
+import { hasManyAddresses, isLargeBody, isOverWorkLimit, valuesMinOf } from "./large-writes.ts";
 import { commonCalls, mainCalls } from "./main-calls.ts";
 import type { SentResource } from "./protocol.ts";
 import { isMovable } from "../request/movable.ts";
@@ -106,7 +106,8 @@ export class LargeObjectThreads implements LargeObjects {
 function decodesLargeObject({ api, request, info, resource }: ResourceCall, valuesMin: number): boolean {
   const stored = info.name === "" ? undefined : api.registry.store.peek(storedResource(resource), info);
   try {
-    if (stored === undefined || !isLargeJson(stored.json(), valuesMin)) return false;
+    const json = stored?.json();
+    if (json === undefined || !(isLargeJson(json, valuesMin) || hasManyAddresses(json, valuesMin))) return false;
   } catch (error) {
     if (isCorruptRow(error)) return false;
     throw error;
