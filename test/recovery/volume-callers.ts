@@ -78,15 +78,15 @@ export class Caller {
     return (await this.send(...request)).statusCode;
   }
 
-  /** Sends half of the content, and then waits for the signal. */
-  async stall(path: string, content: Uint8Array, signal: AbortSignal): Promise<number | "cut"> {
+  /** Sends half of the content, and then waits for the signal. @returns the status, or the client's error */
+  async stall(path: string, content: Uint8Array, signal: AbortSignal): Promise<string> {
     const upload = new Readable({ read: () => undefined });
     upload.push(content.subarray(0, content.length / 2));
     const headers = { "content-length": String(content.length) };
     const sending = this.#client.transfer({ method: "POST", path, headers, upload, signal });
     return sending.then(
-      ({ statusCode, body }) => (body.on("error", () => undefined).resume(), statusCode),
-      () => "cut",
+      ({ statusCode, body }) => (body.on("error", () => undefined).resume(), String(statusCode)),
+      (error: Error) => error.message,
     );
   }
 }

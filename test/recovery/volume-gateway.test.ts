@@ -71,7 +71,11 @@ async function fetchPassword(): Promise<string> {
 async function checkDestination(t: Test, location: string): Promise<void> {
   const racing = await Promise.all([1, 2, 3].map(() => holder.open(first, "save")));
   t.equal(new Set(racing.map(({ password }) => password)).size, 1, "racing requests get one repository");
-  t.equal(JSON.parse(String((await holder.send("GET", `${restic}/keys/`)).body)).length, 1, "with one key");
+  t.equal(
+    (JSON.parse(String((await holder.send("GET", `${restic}/keys/`)).body)) as object[]).length,
+    1,
+    "with one key",
+  );
   const copy = await holder.save(first, content);
   t.same(await recordOf(cluster, "first"), { ...copy, location, currentAtMs: copy.atMs });
   t.ok(content.equals(await holder.restore(first)), "the node restores it");
@@ -79,7 +83,7 @@ async function checkDestination(t: Test, location: string): Promise<void> {
   const currentAtMs = Date.now();
   await holder.repository(first).commit({ ...copy, currentAtMs });
   t.match(await recordOf(cluster, "first"), { atMs: copy.atMs, currentAtMs });
-  const listed = JSON.parse(String((await admin.send("GET", backupRoutes.claim("default/claim-first"))).body));
+  const listed: unknown = JSON.parse(String((await admin.send("GET", backupRoutes.claim("default/claim-first"))).body));
   t.same(listed, { location, repositories: [{ name: first, copies: [copy] }] }, "a repeated commit adds no copy");
   t.same(await admin.repository("default/none/none").access("restore"), { kind: "absent" });
 
@@ -87,7 +91,7 @@ async function checkDestination(t: Test, location: string): Promise<void> {
     const [pack, forged] = [randomBytes(sizeBytes), randomBytes(sizeBytes)];
     const path = objectPath("data", pack);
     t.equal(await holder.status("POST", path, forged), 400, `${sizeBytes} bytes under another name`);
-    t.equal(await holder.stall(path, pack, AbortSignal.timeout(700)), "cut");
+    t.match(await holder.stall(path, pack, AbortSignal.timeout(700)), "aborted");
     t.equal(await holder.status("HEAD", path), 404, "neither that nor an interrupted upload appears");
     t.same([await holder.status("POST", path, pack), await holder.status("POST", path, pack)], [200, 200]);
     t.equal(await holder.status("POST", path, forged), 400, "no overwrite");
@@ -105,7 +109,7 @@ await t.test("a directory", async (t) => {
   t.same(await holder.repository(first).access("save"), { kind: "off", reason: "noDestination" });
   t.match(await schedule("--every=1h", `--directory=${shared}`), `saved to ${shared}`);
   await checkDestination(t, shared);
-  const { spec, status } = await cluster.get<ClusterObject>("cluster", "cluster");
+  const { spec, status } = await cluster.get<ClusterObject>("cluster", "default");
   t.same([spec?.backup?.volumes, status?.backup?.volumes], [true, { location: shared }]);
   t.match(
     await plainRestic(folder, `cat ${folder}/password.txt`, "ls", "latest"),
@@ -240,7 +244,7 @@ await t.test("callers", async (t) => {
 
   const stop = new AbortController();
   const stalled = Array.from({ length: 25 }, () => holder.stall(objectPath("data", lock), lock, stop.signal));
-  t.equal(await Promise.race(stalled), 429, "a caller's requests are bounded");
+  t.match(await Promise.race(stalled), "429", "a caller's requests are bounded");
   t.equal(await admin.status("GET", `${restic}/config`), 200, "and leave room for others");
   stop.abort();
   await waitFor(async () => (await holder.status("GET", `${restic}/config`)) === 200, { what: "the places are free" });

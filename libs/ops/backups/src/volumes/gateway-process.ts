@@ -28,6 +28,8 @@ const idleMsMax = 30_000;
 const startMsMax = 30_000;
 const exitMsMax = 5_000;
 const nodeFlags = ["--max-semi-space-size=2", "--max-old-space-size=256"];
+/** Each upload to a directory holds one while it syncs. */
+const fileThreads = 16;
 const stderrLengthMax = 500;
 
 export class GatewayProcess {
@@ -108,7 +110,7 @@ export class GatewayProcess {
 
   #start(): Running {
     const { programs, network, timers } = this.#platform;
-    const { env } = this.#platform.process;
+    const env = { ...this.#platform.process.env, UV_THREADPOOL_SIZE: String(fileThreads) };
     const child = programs.spawn(process.execPath, [...nodeFlags, fileURLToPath(this.#program)], { env });
     const listening = Promise.withResolvers<string>();
     const running = { child, agent: network.createHttpAgent({ keepAlive: true }), socketPath: listening.promise };

@@ -2,6 +2,7 @@
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { backupKeys } from "../policy/records.ts";
+import { volumeSourcesKey } from "../policy/volumes.ts";
 import type { VolumeRequest, VolumeResponse, VolumeServer } from "./server.ts";
 import type { VolumeOptions, VolumeService } from "./volume-service.ts";
 
@@ -20,8 +21,10 @@ export function volumeExtension(platform: Platform, options: VolumeOptions): (se
     const service = (): Promise<VolumeService> =>
       (loaded ??= import("./volume-service.ts").then((module) => new module.VolumeService(platform, server, options)));
     const keep = async (): Promise<void> => {
-      const hasRepositories = (await store.get(backupKeys.volumeKey, { serializable: true })).rows.length > 0;
-      if (hasRepositories && (await store.status()).role === "leader") await (await service()).keep();
+      if ((await store.status()).role !== "leader") return;
+      // A cluster has repositories only if it has requested their key, or was restored with volumes.
+      const signs = [backupKeys.volumeKey, volumeSourcesKey].map((key) => store.get(key, { serializable: true }));
+      if ((await Promise.all(signs)).some(({ rows }) => rows.length > 0)) await (await service()).keep();
     };
     let keeping: Promise<void> | undefined;
     let lastFailure: string | undefined;

@@ -2,7 +2,7 @@
 import t from "tap";
 import type { Node } from "@triarch/apimachinery";
 import { clusterControllers } from "@triarch/auth";
-import { type DrillObject, HostRegistry, recordSecret } from "@triarch/cluster-api";
+import { type ClusterObject, type DrillObject, HostRegistry, recordSecret } from "@triarch/cluster-api";
 import { type NodePool, storeOwner } from "@triarch/plans";
 import { backupKeys, encodeRecord, policyOfSpec, lastSnapshotKey, snapshotScheduleKey } from "@triarch/backups";
 import "../../src/controllers/pools/node-pools.ts"; // Loaded ahead, so that a sync beside the passes does not wait for the disk.
@@ -36,6 +36,23 @@ t.test("a new cluster gets its objects and a recovery key, and then writes nothi
   await leader.run(60);
   t.strictSame(leader.api.writes.slice(length), []);
   t.strictSame(leader.log, []);
+});
+
+t.test("the volume key is created on request, and named only when a quorum of the servers has it", async (t) => {
+  const leader = await startedLeader();
+  await leader.run(15);
+  t.equal(leader.keyring.volumeKeys, undefined);
+  for (const name of ["s2", "s3"]) leader.reported.set(name, { installed: leader.report(name).installed });
+  leader.records.set(backupKeys.volumeKey, encodeRecord({}));
+  await leader.run(15);
+  const [key] = leader.keyring.volumeKeys ?? [];
+  t.same(leader.records.get(backupKeys.volumeKey), encodeRecord({}));
+  leader.reported.delete("s2");
+  leader.restart();
+  await leader.run(5);
+  t.same(leader.records.get(backupKeys.volumeKey), encodeRecord({ name: key?.name }));
+  t.equal(leader.keyring.volumeKeys?.length, 1);
+  t.notOk(leader.api.get<ClusterObject>("clusters/default")?.status?.backup?.awaitsVolumeKey);
 });
 
 t.test("the recovery keys that 0.4.0 replaced are retired, as far as the log proves it", async (t) => {

@@ -1,0 +1,105 @@
+// The gateway on a directory, with real restic: interrupted creation, forged files, and the end of a repository.
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rm, utimes, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import { systemPlatform as platform } from "@triarch/platform";
+import { Gateway } from "../../src/volumes/gateway/gateway.ts";
+import { dayMs } from "../../src/volumes/retention.ts";
+
+if (spawnSync("restic", ["version"]).status !== 0) t.plan(0, "needs restic");
+t.setTimeout(120_000);
+
+const gateway = new Gateway(platform, new AbortController().signal);
+const keys = { volumeKeys: [{ name: "k", secret: "AAAA" }], recipients: [], isPlain: true };
+const [repository, clusterId] = ["shop/db/pv-1", "c0ffee"];
+const placeAt = (path: string) => ({ destination: { kind: "directory", path }, clusterId }) as const;
+const prepare = () => gateway.prepare({ place: placeAt("/unused"), repository, keys, keyName: "k" });
+const prepared = await prepare();
+
+async function created(t: Test) {
+  const directory = t.testdir();
+  const own = { place: placeAt(directory), repository, keys };
+  await gateway.create({ ...own, prepared });
+  const folder = join(directory, "volumes", clusterId, repository);
+  const upkeep = (isClaimed: boolean, afterMs = 0) => {
+    const retention = { intervalMs: dayMs, keepCount: 2, nowMs: Date.now() + afterMs };
+    return gateway.upkeep({ ...own, isClaimed, retention });
+  };
+  return { own, directory, folder, upkeep };
+}
+
+t.test("a creation that was interrupted, or has lost a race, leaves one key", async (t) => {
+  const { own, folder } = await created(t);
+  const [later, keyFiles] = [await prepare(), () => readdir(join(folder, "keys"))];
+  const first = await keyFiles();
+  await gateway.create({ ...own, prepared: later });
+  t.same(await keyFiles(), first, "an existing repository stays");
+  await rm(join(folder, "config"));
+  await gateway.create({ ...own, prepared: later });
+  t.same(
+    (await keyFiles()).map((id) => `keys/${id}`),
+    Object.keys(later.files).filter((name) => name !== "config"),
+  );
+  await rm(join(folder, "config"));
+  await mkdir(join(folder, "index"));
+  await writeFile(join(folder, "index", "a".repeat(64)), "");
+  await t.rejects(gateway.create({ ...own, prepared }), /has lost its file config/, "one with data is never replaced");
+});
+
+t.test("a cluster without keys opens a plain repository, and one with keys leaves no plain password", async (t) => {
+  const { own, folder } = await created(t);
+  const open = async (changes: object) => {
+    const places = { own: own.place, sources: [], skipsFailures: false };
+    return (await gateway.open({ ...places, repository, keys: { ...keys, ...changes }, maySeal: true })).found
+      ?.password;
+  };
+  const password = await open({});
+  t.equal(await open({ volumeKeys: [] }), password);
+  t.equal(await open({ isPlain: false }), password);
+  t.notOk(existsSync(join(folder, "password.txt")));
+  await t.rejects(open({ volumeKeys: [], isPlain: false }), /lacks the key/);
+});
+
+t.test("an uncommitted snapshot goes after a day, despite an abandoned lock and although it is forged", async (t) => {
+  const { own, folder, upkeep } = await created(t);
+  const [snapshot, longAgo] = ["b".repeat(64), new Date(Date.now() - 2 * dayMs)];
+  for (const type of ["snapshots", "locks"]) {
+    await mkdir(join(folder, type));
+    await writeFile(join(folder, type, snapshot), "x".repeat(100));
+  }
+  await upkeep(true);
+  t.same(await readdir(join(folder, "snapshots")), [snapshot]);
+  for (const type of ["snapshots", "locks"]) await utimes(join(folder, type, snapshot), longAgo, longAgo);
+  const commit = { snapshot, atMs: 1, currentAtMs: 1, isPoint: true, sizeBytes: 1 };
+  await t.rejects(gateway.commit({ ...own, commit }), /no recent snapshot/);
+  await upkeep(true);
+  t.same([await readdir(join(folder, "snapshots")), await readdir(join(folder, "locks"))], [[], []]);
+  t.notOk(existsSync(join(folder, "prune-due")));
+});
+
+t.test("a repository goes only when its claim has stayed away for the whole retention", async (t) => {
+  const { own, directory, folder, upkeep } = await created(t);
+  const isMarked = async () => (await readdir(folder)).some((name) => name.startsWith("unclaimed-"));
+  await upkeep(false);
+  await upkeep(false, 2 * dayMs);
+  t.ok(await isMarked());
+  await upkeep(true, 10 * dayMs);
+  t.notOk(await isMarked(), "the claim has returned");
+  await upkeep(false, 10 * dayMs);
+  await gateway.upkeep({ ...own, isClaimed: false, retention: undefined });
+  t.same(await gateway.repositories(own), [repository], "the period begins again");
+  await upkeep(false, 14 * dayMs);
+  t.same(await readdir(join(directory, "volumes", clusterId)), [".incoming"]);
+});
+
+t.test("a directory is not used without its mount", async (t) => {
+  const place = placeAt(t.testdir());
+  for (const [rule, message] of [
+    [{ mountPoint: "/absent/share" }, /not mounted/],
+    [{ isRemote: true }, /network file system/],
+  ] as const)
+    await t.rejects(gateway.create({ place: { ...place, ...rule }, repository, keys, prepared }), message);
+  t.same(await readdir(place.destination.path), []);
+});
