@@ -111,6 +111,7 @@ const folderOrders = {
   "apps/kubelet": [
     "config",
     "server",
+    "copies",
     "static",
     "node",
     "resources",

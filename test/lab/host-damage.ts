@@ -37,7 +37,18 @@ export const siteTrials = {
   },
 } satisfies Partial<Record<KeptBy<Keeper>, Trial>>;
 
-export const trials: Record<Exclude<KeptBy<Keeper>, keyof typeof siteTrials>, Trial> = {
+const pool = `${dataDir}/kubelet/local-path/.pool`;
+
+/** It needs a pooled volume. test/lab/volume-backups.long.ts has one. */
+export const poolTrials = {
+  volumePools: {
+    read: `ls ${pool}/volumes; test "$(du -m ${pool}.img | cut -f1)" -gt "$(df -m --output=avail ${pool} | tail -1)"`,
+    remove: `umount --lazy ${pool}`,
+    stale: `fstrim ${pool}`,
+  },
+} satisfies Partial<Record<KeptBy<Keeper>, Trial>>;
+
+export const trials: Record<Exclude<KeptBy<Keeper>, keyof typeof siteTrials | keyof typeof poolTrials>, Trial> = {
   rules: {
     read: "iptables-save | grep -E '^-A.*(KUBE|TRIARCH)-' | sort",
     remove: "iptables-save | grep -vE '(KUBE|TRIARCH|CNI)-' | iptables-restore",

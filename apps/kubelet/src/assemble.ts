@@ -26,6 +26,7 @@ import { PulledImages } from "./images/pulled-images.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import type { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
 import { DiskWatch } from "./model/disk-watch.ts";
+import { PodPauses } from "./model/pod-pauses.ts";
 import { SyncHealth } from "./model/sync-health.ts";
 import { NodeAgent } from "./node/node-agent.ts";
 import { machineFacts, type MachineFacts, type NodeStatusInput } from "./node/node-status.ts";
@@ -76,7 +77,11 @@ export async function assemble(
   const { client, runtime, clock, rng, logger, nodeName, dataDir, allowedUnsafeSysctls = [] } = options;
   const isReal = runtime.simulated !== true;
   const folders = options.volumeSubfolder === undefined ? undefined : { subfolder: options.volumeSubfolder, logger };
-  const directories = new NodeDirectories(platform, dataDir, isReal ? api.isolatedFiles : undefined, folders);
+  const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultEvictionThresholds)) : [];
+  const pools = { logger, thresholdBytesOf: (bytes: number) => reservedBy(thresholds, "nodefs.available", bytes) };
+  const directories = isReal
+    ? new NodeDirectories(platform, dataDir, api.isolatedFiles, folders, pools)
+    : new NodeDirectories(platform, dataDir, undefined, folders);
   const localVolumes = new LocalVolumes(platform, { client, nodeName, directories, isHollow: !isReal });
   await platform.files.mkdir(dataDir, { recursive: true });
   if (isReal) await directories.create();
@@ -98,7 +103,6 @@ export async function assemble(
     ? new ImageAccess(platform, { runtime, file: join(dataDir, "image-access.json"), warn })
     : undefined;
   await imageAccess?.load(pulledImages.references());
-  const thresholds = isReal ? (options.evictionThresholds ?? parseThresholds(defaultEvictionThresholds)) : [];
   const allocatable = allocatableOf(facts, options, thresholds);
   const key = await HolderKey.open(platform, options);
   const annotations = {
@@ -192,6 +196,7 @@ export async function assemble(
     cgroups,
     podPidsMax: isReal ? options.podPidsMax : undefined,
     health,
+    pauses: new PodPauses(clock),
     disks: isReal
       ? new DiskWatch(platform, { clock, timers: platform.timers, health, folders: [directories.root, storageDir] })
       : undefined,

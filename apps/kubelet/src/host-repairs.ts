@@ -1,12 +1,6 @@
 // Restores what this kubelet has written on its host, after another program has removed or changed it.
 import { messageOf } from "@triarch/base";
-import {
-  enclosingService,
-  itemsKeptBy,
-  keepLiveRestore,
-  restoreShutdownDelay,
-  type KeptBy,
-} from "@triarch/machine";
+import { enclosingService, itemsKeptBy, keepLiveRestore, restoreShutdownDelay, type KeptBy } from "@triarch/machine";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import { SerialTask } from "./model/serial-task.ts";
 import { orderShutdown } from "./pods/fence-shutdown.ts";
@@ -62,6 +56,8 @@ function repairsOf(
       const mountsOf = await readPodMounts(platform);
       for (const worker of manager.runningWorkers()) worker.repairVolumes(mountsOf(worker.pod));
     },
+    volumePools: () =>
+      context.directories?.pools?.roots().forEach((root) => context.directories?.pools?.balanceSoon(root)),
     secretsTmpfs: () => repairSecretsTmpfs(context, manager),
     pluginFolders: () =>
       Promise.all([

@@ -1,6 +1,6 @@
 import type { Settings } from "@triarch/apimachinery";
 import type { Clock, Rng } from "@triarch/base";
-import type { KubeClient } from "@triarch/client";
+import type { BalancedKubeClient, KubeClient } from "@triarch/client";
 import type { NodeRuntime } from "@triarch/cri";
 import type { KeyPairPaths } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
@@ -14,7 +14,7 @@ import type { Reserved } from "./resources/resource-flags.ts";
 import type { ClusterDns } from "./volumes/network-files.ts";
 
 export interface KubeletOptions extends Registration, ImageSettings {
-  readonly client: KubeClient;
+  readonly client: KubeClient & Pick<BalancedKubeClient, "transfer">;
   readonly runtime: NodeRuntime;
   /** Absent with the built-in network, which is set up for the first pod. */
   readonly checkNetwork?: NetworkCheck | undefined;

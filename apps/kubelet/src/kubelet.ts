@@ -7,6 +7,7 @@ import { watchShutdown } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { createRegistry } from "@triarch/telemetry";
 import { assemble } from "./assemble.ts";
+import { VolumeCopies } from "./copies/volume-copies.ts";
 import { startHostRepairs } from "./host-repairs.ts";
 import type { KubeletOptions } from "./kubelet-options.ts";
 import { KubeletMetrics } from "./metrics/kubelet-metrics.ts";
@@ -90,7 +91,19 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   await context.addresses?.start();
   const manager = new PodManager(context);
   const usage = startHousekeeping(options, { context, manager, agent, thresholds, volumes }, resources);
-  await serveEndpoints(platform, options, { manager, agent, isSynced, usage, metrics, isolatedFiles }, resources);
+  const { directories, volumes: podVolumes } = context;
+  const pools = directories?.pools;
+  const sources = { client, nodeName, nodes, persistentVolumes: volumes, localVolumes, roots: deletedVolumes };
+  const copies = pools && podVolumes && new VolumeCopies({ ...context, ...sources, pools, podVolumes, pods: manager });
+  resources.defer(() => pools?.close());
+  resources.defer(() => copies?.close());
+  await deletedVolumes.openPools();
+  await serveEndpoints(
+    platform,
+    options,
+    { manager, agent, isSynced, usage, metrics, isolatedFiles, copies },
+    resources,
+  );
   resources.defer(() => manager.close());
   await manager.start(signal);
   const node = (): Node | undefined => (synced ? nodes.lister.get(nodeName) : undefined);
@@ -125,6 +138,7 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
     await volumes.start(signal);
     // The guard waits for the pods, whose volumes are known now.
     if (context.fence !== undefined) manager.relist();
+    copies?.start();
     const recordClaims = claimNamesWriter(platform, options.dataDir);
     await runLocalPathReclaimer(
       platform,

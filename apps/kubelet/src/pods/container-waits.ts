@@ -44,6 +44,10 @@ export class ContainerWaits {
     this.#retries.clear();
   }
 
+  forgetCrashes(pod: Pod): void {
+    for (const { container } of allContainers(pod)) this.#crashes.forget(container.name);
+  }
+
   /** Counts new exits. @param backingOff called once for each back-off */
   noteExits(
     pod: Pod,

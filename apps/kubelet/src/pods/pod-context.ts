@@ -23,6 +23,7 @@ import type { ObjectWatches } from "../volumes/object-watches.ts";
 import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
 import type { VolumeManager } from "../volumes/volume-manager.ts";
 import type { DiskWatch } from "../model/disk-watch.ts";
+import type { PodPauses } from "../model/pod-pauses.ts";
 import type { SyncHealth } from "../model/sync-health.ts";
 import type { EventSink } from "../model/outcomes.ts";
 import { podReference } from "../model/pod-containers.ts";
@@ -49,6 +50,7 @@ export interface PodContext {
   /** Absent: a pod may have any number of processes. */
   readonly podPidsMax?: number | undefined;
   readonly health: SyncHealth;
+  readonly pauses: PodPauses;
   /** Absent with the hollow runtime. */
   readonly disks?: Pick<DiskWatch, "hasStalledSince" | "close"> | undefined;
   readonly devices?: DeviceManager | undefined;

@@ -39,6 +39,8 @@ export class PodManager {
     for (const checkpoint of directories === undefined
       ? []
       : await readCheckpoints(this.#context.platform, directories, this.#context.logger)) {
+      // A kubelet that was killed together with its helper may have left it paused.
+      await this.#context.cgroups?.thaw(uidOf(checkpoint.pod));
       this.#add(checkpoint.pod, checkpoint);
     }
     this.relist();
@@ -104,6 +106,10 @@ export class PodManager {
     if (signal.aborted) return;
     this.#listeners.add(listener);
     signal.addEventListener("abort", () => this.#listeners.delete(listener));
+  }
+
+  worker(uid: string): PodWorker | undefined {
+    return this.#workers.get(uid);
   }
 
   runningWorkers(): readonly PodWorker[] {

@@ -38,6 +38,8 @@ export interface ObservedPod {
   readonly containers: readonly KnownContainer[];
   /** The pod's cgroup does not have the limits that it should have now. */
   readonly podResizeDue?: boolean;
+  /** A restore is replacing the files of one of its volumes. */
+  readonly isWithdrawn?: boolean | undefined;
   probe(containerId: string): ProbeOutcome;
   /** When this container, or the sandbox, may be started or resized again; undefined if it may be now. */
   waitUntilMs(name: string): number | undefined;
@@ -61,6 +63,7 @@ export function planPod(pod: Pod, observed: ObservedPod): PodPlan {
   const [sandbox, ...outdated] = observed.sandboxes;
   const newest = newestByName(observed.containers);
   if (isFinished(pod, newest, sandbox)) return { actions: [{ kind: "tearDown" }] };
+  if (observed.isWithdrawn === true) return { actions: withdrawal(pod, observed) };
   const planning: Planning = { pod, observed, newest, actions: [] };
   planning.actions.push(...outdated.map(({ id }): PodAction => ({ kind: "removeSandbox", id })));
   planning.actions.push(...surplusContainers(observed.containers));
@@ -87,6 +90,18 @@ function isFinished(pod: Pod, newest: ReadonlyMap<string, KnownContainer>, sandb
   // A new sandbox would repeat containers that must run only once.
   const runsOnce = pod.spec?.restartPolicy === "Never" && main.every((entry) => !restartsAfter(pod, entry, 137));
   return runsOnce && sandbox?.ready !== true && [...newest.values()].some(({ state }) => state.kind !== "created");
+}
+
+/** Sidecars stop last. All but ephemeral containers start again afterwards, whatever the restart policy says. */
+function withdrawal(pod: Pod, { containers }: ObservedPod): PodAction[] {
+  const reason = "Stopping the container, because a restore replaces the files of its volume";
+  return allContainers(pod)
+    .toReversed()
+    .flatMap(({ container, role }) =>
+      running(containers)
+        .filter(({ name }) => name === container.name)
+        .map((record) => ({ kind: "stopContainer", record, reason, replace: role !== "ephemeral" })),
+    );
 }
 
 /** Containers cannot outlive the owner of their network namespace. */

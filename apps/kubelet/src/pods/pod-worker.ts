@@ -25,7 +25,7 @@ import { fenceStopMessage } from "./fence-stop.ts";
 import { localStatus } from "./local-status.ts";
 import { eventsOf, type PodContext } from "./pod-context.ts";
 import { fencePollMs } from "./pod-fence.ts";
-import { newestByName } from "./pod-history.ts";
+import { newestByName, running } from "./pod-history.ts";
 import { planPod, type PodAction } from "./pod-plan.ts";
 import { PodResources } from "./pod-resources.ts";
 import { PodRunner, type PodView } from "./pod-runner.ts";
@@ -95,6 +95,7 @@ export class PodWorker {
       clock,
       timers,
       disks: context.disks,
+      hasPausedSince: (sinceMs) => context.pauses.hasPausedSince(uidOf(this.#pod), sinceMs),
       changed: () => this.#syncs.request(),
       failed: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "Unhealthy", message),
       warned: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "ProbeWarning", message),
@@ -164,6 +165,20 @@ export class PodWorker {
   /** See `VolumeRefresher.repair`. */
   repairVolumes(mounts: string | undefined): void {
     this.#refresher.repair(mounts);
+  }
+
+  /** Whether no container runs, and none is being started. It holds while one of its claims is withdrawn. */
+  async isStopped(): Promise<boolean> {
+    if (this.#operation !== undefined) return false;
+    const record = await this.#context.runtime.getPod(uidOf(this.#pod));
+    return this.#operation === undefined && running(record?.containers ?? []).length === 0;
+  }
+
+  /** After the claim was withdrawn. Its containers start without a back-off. */
+  returnClaim(claim: string): void {
+    this.#resources.volumes?.forgetClaim(claim);
+    this.#runner.waits.forgetCrashes(this.#pod);
+    this.#retryNow();
   }
 
   /** Begins termination, or shortens its grace period. */
@@ -269,7 +284,8 @@ export class PodWorker {
     const { waits } = this.#runner;
     this.#refresher.update(pod);
     const probe = (id: string) => this.#probes.outcome(id);
-    const plan = planPod(pod, { ...view, probe, waitUntilMs: (name) => waits.untilMs(name) });
+    const isWithdrawn = this.#resources.volumes?.isWithdrawn();
+    const plan = planPod(pod, { ...view, probe, isWithdrawn, waitUntilMs: (name) => waits.untilMs(name) });
     const deadlineMs = startedAtMs(this.pod, clock.nowMs()) + (pod.spec?.activeDeadlineSeconds ?? Infinity) * 1000;
     // Without word from the API the pod may have moved to another node, so it gets no new sandbox.
     const mayCreate = isSynced() || isStatic(pod);

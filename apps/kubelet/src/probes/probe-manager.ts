@@ -21,6 +21,8 @@ export interface ProbeManagerOptions {
   readonly timers: Timers;
   readonly check?: (probe: Probe, target: ProbeTarget, signal: AbortSignal) => ReturnType<typeof runProbe>;
   readonly disks?: Pick<DiskWatch, "hasStalledSince"> | undefined;
+  /** Whether the pod was paused at any moment since this monotonic time. */
+  readonly hasPausedSince?: (sinceMs: number) => boolean;
   /** An outcome changed. */
   readonly changed: () => void;
   /** For the Unhealthy event. */
@@ -33,6 +35,8 @@ export interface ProbeManagerOptions {
 
 /** Of consecutive failures or warnings, the first and every tenth are reported: a probe each second would flood the API. */
 const failuresPerEvent = 10;
+/** A probe that has failed during a pause is repeated after this time, and not counted. */
+const afterPauseMs = 200;
 
 interface ProbeRun {
   readonly kind: ProbeKind;
@@ -137,6 +141,8 @@ export class ProbeManager {
     const startedMs = clock.monotonicMs();
     const nextAtMs = startedMs + (run.probe.periodSeconds || 10) * 1000;
     const checked = await check(run.probe, target, stop.signal);
+    if (!checked.ok && !stop.signal.aborted && this.#options.hasPausedSince?.(startedMs) === true)
+      return this.#schedule(probes, run, afterPauseMs);
     const seconds = (clock.monotonicMs() - startedMs) / 1000;
     const result = stop.signal.aborted ? checked : await this.#unlessStalled(run, checked, startedMs);
     if (stop.signal.aborted) return;

@@ -1,4 +1,5 @@
 // Measures the local-path volumes on the disk of the kubelet's data directory, whether or not a pod uses them.
+import { dirname } from "node:path";
 import { amounts, localPathNode, type PersistentVolume } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
@@ -12,7 +13,7 @@ const measuringMsMax = 15_000;
 
 export interface ClaimUsageOptions {
   readonly nodeName: string;
-  readonly directories: Pick<NodeDirectories, "root" | "volumeRoots" | "onLocalPath">;
+  readonly directories: Pick<NodeDirectories, "root" | "volumeRoots" | "onLocalPath" | "pools">;
   readonly volumes: () => readonly PersistentVolume[];
 }
 
@@ -28,7 +29,9 @@ export async function measureClaims(
   const deadlineMs = platform.clock.monotonicMs() + measuringMsMax;
   const measure = async (volume: PersistentVolume): Promise<ClaimUse | undefined> => {
     const path = confinedNames(directories.volumeRoots.rootOf(volume), volume.metadata?.name ?? "");
-    if ((await directories.onLocalPath(path, ({ files }) => files.stat(path))).dev !== dev) return undefined;
+    // A pool is a device of its own, which takes its space from the root's disk.
+    const holder = (await directories.pools?.homeOf(path))?.kind === "pooled" ? dirname(path) : path;
+    if ((await directories.onLocalPath(holder, ({ files }) => files.stat(holder))).dev !== dev) return undefined;
     const timeoutMs = Math.ceil(deadlineMs - platform.clock.monotonicMs());
     const unit = bytesPerInode === undefined ? "bytes" : "inodes";
     const total = timeoutMs > 0 ? await directoryTotal(platform, path, unit, timeoutMs) : undefined;

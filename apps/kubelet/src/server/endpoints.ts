@@ -3,6 +3,7 @@ import { delegatedAuth } from "@triarch/auth";
 import { utf8Text } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { HealthSlis, startHealthServer, type Registry } from "@triarch/telemetry";
+import type { VolumeCopies } from "../copies/volume-copies.ts";
 import type { KubeletOptions } from "../kubelet-options.ts";
 import type { NodeAgent } from "../node/node-agent.ts";
 import type { KubeletMetrics } from "../metrics/kubelet-metrics.ts";
@@ -25,13 +26,14 @@ export interface EndpointParts {
   readonly usage: () => Sample | undefined;
   readonly metrics: KubeletMetrics;
   readonly isolatedFiles: PathRunner;
+  readonly copies: Pick<VolumeCopies, "serve"> | undefined;
 }
 
 /** Both listeners close when `resources` is disposed. */
 export async function serveEndpoints(
   platform: Platform,
   options: KubeletOptions & { readonly registry: Registry },
-  { manager, agent, isSynced, usage, metrics, isolatedFiles }: EndpointParts,
+  { manager, agent, isSynced, usage, metrics, isolatedFiles, copies }: EndpointParts,
   resources: AsyncDisposableStack,
 ): Promise<void> {
   const { client, clock, registry, runtime } = options;
@@ -69,6 +71,6 @@ export async function serveEndpoints(
   // The summary is still served while the runtime is down.
   const memoryDetails = (): Promise<MemoryDetails> => cadvisor.memoryDetails().catch(() => new Map());
   const parts = { host: options.nodeIp, auth, pods: manager, usage, metricsPages, memoryDetails, isolatedFiles };
-  const server = await startKubeletServer(platform, { ...options, ...options.tls, ...parts });
+  const server = await startKubeletServer(platform, { ...options, ...options.tls, ...parts, copies });
   resources.defer(() => server.close());
 }

@@ -11,6 +11,7 @@ import type { Platform } from "@triarch/platform";
 import { createStreamingServer } from "@triarch/streaming";
 import { followTlsFiles, hasExpired, type TlsFiles, trustEveryCa } from "@triarch/pki";
 import type { Logger, Registry } from "@triarch/telemetry";
+import type { VolumeCopies } from "../copies/volume-copies.ts";
 import type { PodManager } from "../pods/pod-manager.ts";
 import type { Sample } from "../resources/usage-monitor.ts";
 import { resourceMetrics, statsSummary, type MemoryDetails } from "../resources/usage-reports.ts";
@@ -38,6 +39,8 @@ export interface KubeletServerOptions {
   /** Served at /logs/. */
   readonly logDir?: string | undefined;
   readonly isolatedFiles: PathRunner;
+  /** Serves POST /volumes/. */
+  readonly copies?: Pick<VolumeCopies, "serve"> | undefined;
   readonly runtime: ContainerRuntime;
   readonly logger: Logger;
   /** The time that a client has for its TLS handshake, and again for each whole request. Default: 10 s. */
@@ -75,7 +78,8 @@ export async function startKubeletServer(platform: Platform, options: KubeletSer
       maxHeaderSize: headerBytesMax,
       handshakeTimeout: receiveTimeoutMs,
       headersTimeout: receiveTimeoutMs,
-      requestTimeout: receiveTimeoutMs,
+      // `handle` limits the time for a body, unless it is an authorized upload.
+      requestTimeout: 0,
       connectionsCheckingInterval: Math.ceil(receiveTimeoutMs / 10),
     },
     (request, response) => {
@@ -125,9 +129,16 @@ async function handle(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { receiveTimeoutMs = receiveTimeoutDefaultMs } = options;
+  const bodyTimer = platform.timers.after(receiveTimeoutMs, () => request.complete || request.socket.destroy()).unref();
+  request.once("end", () => bodyTimer.cancel());
   const url = new URL(request.url ?? "/", "https://kubelet");
   const rejection = await rejectionOf(platform, options, request, url.pathname);
   if (rejection !== undefined) return respond(response, rejection.code, rejection.message);
+  if (request.method === "POST" && url.pathname.startsWith("/volumes/") && options.copies !== undefined) {
+    bodyTimer.cancel();
+    return options.copies.serve(request, response, url);
+  }
   if (request.method !== "GET") return respond(response, 405, "only GET is allowed");
   const json = (body: object): void => respond(response, 200, JSON.stringify(body), "application/json");
   const metrics = (text: string): void => respond(response, 200, text, options.registry.contentType);

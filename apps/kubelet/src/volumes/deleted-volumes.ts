@@ -11,6 +11,7 @@ import { removeMountedTree } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { exists } from "./existence.ts";
 import type { LocalPathAccess } from "./local-path-access.ts";
+import type { VolumePools } from "./volume-pools.ts";
 
 /** Replaces the time of a directory that is being removed, which makes it the oldest and matches no volume. */
 const removingPrefix = "0_removing-";
@@ -21,9 +22,16 @@ export class DeletedVolumes {
   readonly #access: LocalPathAccess;
   readonly #root: string;
   readonly #folder: string;
+  readonly #pools: Pick<VolumePools, "removeLinked"> | undefined;
 
   /** @param root holds the directories of the volumes that exist */
-  constructor(platform: Platform, root: string, access: LocalPathAccess = (_path, work) => work(platform)) {
+  constructor(
+    platform: Platform,
+    root: string,
+    access: LocalPathAccess = (_path, work) => work(platform),
+    pools?: Pick<VolumePools, "removeLinked">,
+  ) {
+    this.#pools = pools;
     this.#access = access;
     this.#root = root;
     this.#folder = join(root, ".deleted");
@@ -38,7 +46,7 @@ export class DeletedVolumes {
   async keep(volume: PersistentVolume, nowMs: number): Promise<"absent" | "kept" | "removed"> {
     const path = this.#pathOf(volume);
     if (path === undefined) return "absent";
-    return this.#access(path, async (platform) => {
+    const outcome = await this.#access(path, async (platform): Promise<"absent" | "kept" | "removed"> => {
       if (!(await exists(platform, path))) return "absent";
       try {
         await this.#createFolder(platform);
@@ -46,10 +54,11 @@ export class DeletedVolumes {
         return "kept";
       } catch (error) {
         ignoreFullDisk(error as NodeJS.ErrnoException);
-        await removeMountedTree(path, { platform });
         return "removed";
       }
     });
+    if (outcome === "removed") await this.#remove(path);
+    return outcome;
   }
 
   /** Moves back the directory that was kept for this volume and claim. @returns whether the volume has a directory */
@@ -81,10 +90,15 @@ export class DeletedVolumes {
             (error: NodeJS.ErrnoException) => (ignoreFullDisk(error), join(this.#folder, entry)),
           ),
       );
-      await this.#access(path, (platform) => removeMountedTree(path, { platform }));
+      await this.#remove(path);
       removed.push(entry);
     }
     return removed;
+  }
+
+  async #remove(path: string): Promise<void> {
+    await this.#pools?.removeLinked(this.#root, path);
+    await this.#access(path, (platform) => removeMountedTree(path, { platform }));
   }
 
   async #createFolder({ files }: Platform): Promise<void> {

@@ -52,7 +52,8 @@ export async function directoryTotal(
   unit: "bytes" | "inodes",
   timeoutMs = 60_000,
 ): Promise<number | undefined> {
-  const args = ["-sx", unit === "bytes" ? "-B1" : "--inodes", "--", path];
+  // With the slash, a link to the directory is followed.
+  const args = ["-sx", unit === "bytes" ? "-B1" : "--inodes", "--", `${path}/`];
   // du exits with an error if a file vanishes, and still prints the total.
   const { stdout } = await tryCommand("du", args, { platform, timeoutMs });
   return stdout === "" ? undefined : parseInt(stdout, 10);

@@ -1,5 +1,6 @@
 // Access to the folder of the local-path volumes. The folder, and each directory in it, may be a mount or a link to
 // another disk, which can hang on its own. The node examines them periodically, so those that are neither need no helper.
+import { homeNameOfLink } from "@triarch/apimachinery";
 import { isMountPoint } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { PathRunner } from "./isolation/isolated-files.ts";
@@ -17,5 +18,7 @@ export function localPathAccess(platform: Platform, root: string, isolated: Path
 
 async function leadsElsewhere(platform: Platform, path: string): Promise<boolean> {
   if (await isMountPoint(path, { platform })) return true;
-  return (await platform.files.lstat(path).catch(() => undefined))?.isSymbolicLink() === true;
+  const target = await platform.files.readlink(path).catch(() => undefined);
+  // The pool is on the folder's own disk.
+  return target !== undefined && homeNameOfLink(target) === undefined;
 }

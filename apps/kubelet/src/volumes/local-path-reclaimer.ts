@@ -21,6 +21,7 @@ import type { Logger } from "@triarch/telemetry";
 import type { DeletedVolumes } from "./deleted-volumes.ts";
 import { HungPathError } from "./isolation/isolated-files.ts";
 import type { LocalVolumes } from "./local-volumes.ts";
+import { PoolError } from "./volume-pools.ts";
 
 const expiryIntervalMs = 60_000;
 /** While a directory is missing. */
@@ -106,7 +107,8 @@ async function reconcile(options: ReclaimerOptions): Promise<boolean> {
   for (const cached of own) {
     await follow(cached).catch((error: unknown) => {
       // It is neither found nor missing, and the other volumes must still be reported.
-      if (!(error instanceof HungPathError) && folderOfVolume(cached) === undefined) throw error;
+      if (!(error instanceof HungPathError || error instanceof PoolError) && folderOfVolume(cached) === undefined)
+        throw error;
       logger.warn({ volume: cached.metadata?.name, error: messageOf(error) }, "skipped a local-path volume");
     });
   }
@@ -129,7 +131,7 @@ async function inspect(
   try {
     return await localVolumes.inspect(volume);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    if ((error as NodeJS.ErrnoException).syscall === undefined && (error as Error).name !== "VolumeError") throw error;
     logger.warn({ volume: volume.metadata?.name, error }, "cannot create or bring back a volume's directory");
     return "missing";
   }

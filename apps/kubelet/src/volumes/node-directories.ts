@@ -2,6 +2,7 @@
 //   pods/UID/           on disk: volumes/NAME, subpaths/CONTAINER/INDEX, messages/CONTAINER.ATTEMPT, etc/, csi/
 //   memory/UID/         on a tmpfs: volumes/NAME of Secrets, ConfigMaps and tokens, volumes/credentials.json, and the checkpoint
 //   local-path/VOLUME/  persistent volumes; see deleted-volumes.ts for local-path/.deleted/, and local-volumes.ts for .new
+//   local-path/.pool*   the pool, into which the directories of new volumes are links; see volume-pools.ts
 //   local-path-folders/ links to the volumes that are elsewhere; see volume-roots.ts
 //   nfs/UID/NAME        mounted NFS volumes
 //   pod-directories/UID an empty record of a directory in /var/lib/kubelet/pods; see pod-directories.ts
@@ -16,6 +17,7 @@ import type { Platform } from "@triarch/platform";
 import { HungPathError, type PathRunner } from "./isolation/isolated-files.ts";
 import { localPathAccess, type LocalPathAccess } from "./local-path-access.ts";
 import { removeAllSubPaths } from "./sub-paths.ts";
+import { VolumePools, type PoolSettings } from "./volume-pools.ts";
 import { VolumeRoots, type FolderOptions } from "./volume-roots.ts";
 
 export class NodeDirectories {
@@ -24,6 +26,8 @@ export class NodeDirectories {
   readonly localPath: string;
   readonly onLocalPath: LocalPathAccess;
   readonly volumeRoots: VolumeRoots;
+  /** Absent on a node that mounts nothing. */
+  readonly pools: VolumePools | undefined;
   readonly seccomp: string;
   readonly #disk: string;
   readonly #memory: string;
@@ -31,7 +35,13 @@ export class NodeDirectories {
   readonly #podDirectories: string;
 
   /** @param isolatedFiles absent on a node that mounts nothing */
-  constructor(platform: Platform, dataDir: string, isolatedFiles?: PathRunner, folders?: FolderOptions) {
+  constructor(
+    platform: Platform,
+    dataDir: string,
+    isolatedFiles?: PathRunner,
+    folders?: FolderOptions,
+    pools?: PoolSettings,
+  ) {
     this.#platform = platform;
     this.root = resolve(dataDir);
     this.localPath = join(this.root, "local-path");
@@ -39,7 +49,8 @@ export class NodeDirectories {
       isolatedFiles === undefined
         ? (_path, work) => work(platform)
         : localPathAccess(platform, this.localPath, isolatedFiles);
-    this.volumeRoots = new VolumeRoots(platform, this.localPath, this.onLocalPath, folders);
+    this.pools = pools && new VolumePools(platform, this.onLocalPath, pools);
+    this.volumeRoots = new VolumeRoots(platform, this.localPath, this.onLocalPath, folders, this.pools);
     this.seccomp = join(this.root, "seccomp");
     this.#disk = join(this.root, "pods");
     this.#memory = join(this.root, "memory");

@@ -19,7 +19,7 @@ export interface VolumeHost {
   readonly client: Pick<KubeClient, "get">;
   readonly directories: NodeDirectories;
   readonly isolatedFiles: PathRunner;
-  readonly localVolumes: Pick<LocalVolumes, "isLost">;
+  readonly localVolumes: Pick<LocalVolumes, "isLost" | "withdrawnClaims">;
   readonly podDirectories: PodDirectories;
   /** The first that supports a volume serves it. */
   readonly plugins: readonly VolumePlugin[];
@@ -80,6 +80,22 @@ export class PodVolumes {
   async requireDirectories(): Promise<void> {
     for (const [name, { path }] of this.paths)
       if (await this.#isLost({ name }, path)) throw new ConfigError(`the directory of volume "${name}" is missing`);
+  }
+
+  /** The claims that it holds, as `namespace/name`. */
+  claims(): readonly string[] {
+    return [...this.#claimsByVolume().values()];
+  }
+
+  /** Whether a restore is about to replace the files of one of its claims. */
+  isWithdrawn(): boolean {
+    const { withdrawnClaims } = this.#host.localVolumes;
+    return withdrawnClaims.size > 0 && this.claims().some((claim) => withdrawnClaims.has(claim));
+  }
+
+  /** The claim is set up again before the next container starts. */
+  forgetClaim(claim: string): void {
+    for (const [name, held] of this.#claimsByVolume()) if (held === claim) this.paths.delete(name);
   }
 
   /** The next refresh compares the binds in the pod's directory with their volumes. */
@@ -162,6 +178,14 @@ export class PodVolumes {
         throw setUpFailure(volume, error);
       }
     }
+  }
+
+  #claimsByVolume(): ReadonlyMap<string, string> {
+    const pod = this.#pod;
+    const held = (pod.spec?.volumes ?? []).filter(
+      (volume) => this.#claimed.has(volume.name) && claimNameOf(pod, volume),
+    );
+    return new Map(held.map((volume) => [volume.name, `${pod.metadata?.namespace}/${claimNameOf(pod, volume)}`]));
   }
 
   #isLost(volume: Volume, path: string): Promise<boolean> {

@@ -90,7 +90,7 @@ export class VolumeManager {
     const plugins = [
       ...projectedPlugins(platform, directories, { source, certificates: this.certificates, node }),
       imagePlugin(platform, directories),
-      localPathPlugin(platform, options.localVolumes),
+      localPathPlugin(options.localVolumes),
       ...[localPlugin(platform), hostPathPlugin(pluginDirectory, privateLogDir)].map((plugin) =>
         awaitingMovedFiles(platform, directories, plugin),
       ),
@@ -123,6 +123,15 @@ export class VolumeManager {
 
   forPod(extractImage: ImageExtractor, saved?: SavedVolumes): PodVolumes {
     return new PodVolumes(this.#host, extractImage, saved);
+  }
+
+  /** The uids of the pods that have begun to set up the claim, and have not released it. @param claim `namespace/name` */
+  holdersOf(claim: string): readonly string[] {
+    return [...this.#host.pods.keys()].filter((uid) => this.claimsOf(uid).includes(claim));
+  }
+
+  claimsOf(podUid: string): readonly string[] {
+    return this.#host.pods.get(podUid)?.claims() ?? [];
   }
 
   /** For the Node's status. */

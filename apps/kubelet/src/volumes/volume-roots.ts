@@ -11,6 +11,7 @@ import { ConfigError } from "../containers/config-source.ts";
 import { DeletedVolumes } from "./deleted-volumes.ts";
 import { exists } from "./existence.ts";
 import type { LocalPathAccess } from "./local-path-access.ts";
+import type { VolumePools } from "./volume-pools.ts";
 
 export interface FolderOptions {
   readonly subfolder: string;
@@ -22,10 +23,18 @@ export class VolumeRoots {
   readonly #ownRoot: string;
   readonly #access: LocalPathAccess;
   readonly #folders: FolderOptions | undefined;
+  readonly #pools: VolumePools | undefined;
   /** Deleted volumes are found through these links after the last PersistentVolume of a folder is gone. */
   readonly #links: string;
 
-  constructor(platform: Platform, ownRoot: string, access: LocalPathAccess, folders?: FolderOptions) {
+  constructor(
+    platform: Platform,
+    ownRoot: string,
+    access: LocalPathAccess,
+    folders?: FolderOptions,
+    pools?: VolumePools,
+  ) {
+    this.#pools = pools;
     this.#platform = platform;
     this.#ownRoot = ownRoot;
     this.#access = access;
@@ -66,11 +75,27 @@ export class VolumeRoots {
     const root = this.rootOf(volume);
     // A host that was reinstalled has the volumes, but not the link.
     if (root !== this.#ownRoot) await this.#link(root);
+    // The link of a pooled volume leads nowhere while the pool is not mounted.
+    await this.#pools?.open(root);
     return this.#deletedIn(root).keep(volume, nowMs);
   }
 
+  /** As `DeletedVolumes.restore`. @throws PoolError */
   async restore(volume: PersistentVolume): Promise<boolean> {
-    return this.#deletedIn(this.rootOf(volume)).restore(volume);
+    const root = this.rootOf(volume);
+    if (await this.#deletedIn(root).restore(volume)) return true;
+    if ((await this.#pools?.open(root)) === undefined) return false;
+    // `down` finds the pool through it.
+    if (root !== this.#ownRoot) await this.#link(root);
+    return this.#deletedIn(root).restore(volume);
+  }
+
+  /** Running pods write to them, so they must grow also while the API is unreachable. It waits for none. */
+  async openPools(): Promise<void> {
+    for (const root of [this.#ownRoot, ...(await this.#linkedRoots())]) {
+      // A pool that fails is logged, and tried again.
+      this.#pools?.open(root).catch(() => undefined);
+    }
   }
 
   /** As `DeletedVolumes.removeWhile`, in each root. A folder that fails does not hold up the others. */
@@ -78,13 +103,10 @@ export class VolumeRoots {
     isDue: (deletedAtMs: number, root: string) => boolean | Promise<boolean>,
   ): Promise<readonly string[]> {
     const removeIn = (root: string) => this.#deletedIn(root).removeWhile((deletedAtMs) => isDue(deletedAtMs, root));
-    const { files } = this.#platform;
     const removed: string[] = [];
-    for (const link of (await files.readdir(this.#links).catch(ignoring("ENOENT"))) ?? []) {
+    for (const root of await this.#linkedRoots()) {
       try {
-        const root = await files.readlink(join(this.#links, link));
-        // A test copy in a copied data directory has the original's links.
-        if (this.isRoot(root)) removed.push(...(await removeIn(root)));
+        removed.push(...(await removeIn(root)));
       } catch (error) {
         this.#folders?.logger.warn({ error: messageOf(error) }, "failed to remove the deleted volumes of a folder");
       }
@@ -92,8 +114,16 @@ export class VolumeRoots {
     return [...removed, ...(await removeIn(this.#ownRoot))];
   }
 
+  async #linkedRoots(): Promise<readonly string[]> {
+    const { files } = this.#platform;
+    const links = (await files.readdir(this.#links).catch(ignoring("ENOENT"))) ?? [];
+    const roots = await Promise.all(links.map((link) => files.readlink(join(this.#links, link)).catch(() => "")));
+    // A test copy in a copied data directory has the original's links.
+    return roots.filter((root) => this.isRoot(root));
+  }
+
   #deletedIn(root: string): DeletedVolumes {
-    return new DeletedVolumes(this.#platform, root, this.#access);
+    return new DeletedVolumes(this.#platform, root, this.#access, this.#pools);
   }
 
   async #link(root: string): Promise<void> {

@@ -1,5 +1,15 @@
+export { capture, type Capture } from "./points/capture.ts";
+export { whilePaused } from "./points/pause.ts";
+export { archivePoint, compareTrees, pointFolder } from "./points/reading.ts";
+export { expiredPoints } from "./points/retention.ts";
+export { createData, discard, plainHome, pooledHome, publish, timesIn, type Home } from "./pool/home.ts";
+export { Pool } from "./pool/pool.ts";
+export { inodesMaxOf } from "./pool/quotas.ts";
+export { shortageOf, spareBytesOf, type Shortage } from "./pool/space-plan.ts";
 export { Program, runProgram, script } from "./programs/program.ts";
 export { hasVolumeFailure, VolumeError } from "./programs/volume-error.ts";
 export { failureText } from "./restic/relay.ts";
-export { Repository } from "./restic/repository.ts";
+export { Repository, type RepositoryClient } from "./restic/repository.ts";
 export { findRestic, runRestic } from "./restic/restic.ts";
+export { Staging } from "./restore/staging.ts";
+export { Switcher, type Replaced, type Switch } from "./restore/switch.ts";

@@ -91,6 +91,12 @@ export const hostInventory = {
     repair: { instead: "its running containers hold their own copies; delete the pod to mount them again" },
     removal: "down",
   },
+  volumePools: {
+    kind: "mount",
+    what: "the [pool](storage.md#pools) of each folder of local-path volumes, at `.pool` in it, with its loop device",
+    repair: "kubelet",
+    removal: "down",
+  },
   secretsTmpfs: {
     kind: "mount",
     what: "the tmpfs for Secrets and tokens, at `kubelet/memory` in the data directory",

@@ -102,6 +102,25 @@ export class PodCgroups {
     return Number(await this.#read(this.#levels(podUid, this.#existingClass(podUid) ?? "Guaranteed"), "pids.current"));
   }
 
+  /** The hierarchy of cgroup v2. A machine with v1 may have it beside the controllers. */
+  get freezerRoot(): string {
+    return this.#directory([], "unified");
+  }
+
+  /** The pod's cgroup in that hierarchy. Undefined if it has no process there. */
+  async freezerOf(podUid: string): Promise<string | undefined> {
+    const folder = this.#directory(this.#levels(podUid, this.#existingClass(podUid) ?? "Guaranteed"), "unified");
+    const events = await this.#platform.files.readFile(join(folder, "cgroup.events"), "utf8").catch(() => "");
+    return /^populated 1$/m.test(events) ? folder : undefined;
+  }
+
+  async thaw(podUid: string): Promise<void> {
+    const folder = await this.freezerOf(podUid);
+    // The pod may end meanwhile, and an old kernel has no freezer.
+    if (folder !== undefined)
+      await this.#platform.files.writeFile(join(folder, "cgroup.freeze"), "0").catch(() => undefined);
+  }
+
   /** Memory in use, less the file cache that the kernel can drop; 0 if the cgroup does not exist. */
   async workingSetBytes(podUid: string): Promise<number> {
     const [file, key] = this.#isUnified

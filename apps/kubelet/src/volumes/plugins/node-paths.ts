@@ -3,7 +3,7 @@ import { join, normalize } from "node:path";
 import { isLocalPathVolume, type HostPathVolumeSource, type Pod } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import { ConfigError } from "../../containers/config-source.ts";
-import { directoryUsage, fileSystemUsage } from "../disk-usage.ts";
+import { fileSystemUsage } from "../disk-usage.ts";
 import { requireResponse } from "../existence.ts";
 import { applyFsGroup } from "../fs-group.ts";
 import type { LocalVolumes } from "../local-volumes.ts";
@@ -11,7 +11,7 @@ import type { PluginDirectory } from "../plugin-directory.ts";
 import { isBlock, isReadOnlyClaim, type VolumePlugin, type VolumeSpec } from "../volume-plugin.ts";
 
 /** It must come before the other two, because its PersistentVolumes have `local`, or up to release 0.3 `hostPath`. */
-export function localPathPlugin(platform: Platform, localVolumes: LocalVolumes): VolumePlugin {
+export function localPathPlugin(localVolumes: LocalVolumes): VolumePlugin {
   return {
     name: "triarch.dev/local-path",
     supports: ({ persistentVolume }) => persistentVolume !== undefined && isLocalPathVolume(persistentVolume),
@@ -30,7 +30,7 @@ export function localPathPlugin(platform: Platform, localVolumes: LocalVolumes):
       await isolate(path, own, { task: "fsGroup" });
       return { path, readOnly };
     },
-    measure: (_spec, { path }) => directoryUsage(platform, path),
+    measure: ({ persistentVolume = {} }, { path }) => localVolumes.usage(persistentVolume, path),
   };
 }
 

@@ -15,3 +15,8 @@ export function pooledLinkOf(homeName: string): string {
 export function homeNameOfLink(target: string): string | undefined {
   return /^\.pool\/volumes\/([^/.][^/]*)\/data$/.exec(target)?.[1];
 }
+
+/** While this file exists, a restore is replacing the volume's files, and no pod may use it. */
+export function switchMarkOf(root: string, volumeName: string): string {
+  return `${root}/.switching/${volumeName}`;
+}

@@ -20,11 +20,14 @@ const outputBytesMax = 64 * 2 ** 20;
 
 /** Disposing it kills the program. */
 export class Program implements Disposable {
+  /** A shell command with which a script resolves `ready`. */
+  static readonly readySignal = "echo >&2";
   readonly stdin: Writable;
   readonly stdout: Readable;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #options: ProgramOptions;
   readonly #exit = Promise.withResolvers<number>();
+  readonly #ready = Promise.withResolvers<void>();
   #stderr = "";
 
   constructor(platform: Platform, [file, ...args]: Command, options: ProgramOptions) {
@@ -46,6 +49,11 @@ export class Program implements Disposable {
     });
     options.signal.addEventListener("abort", this.#abort);
     this.#exit.promise.catch(() => undefined);
+  }
+
+  /** Resolves when it has started up, or failed to. @throws the signal's reason */
+  async ready(): Promise<void> {
+    await Promise.race([this.#ready.promise, this.#exit.promise]);
   }
 
   /** `stdout` must be read meanwhile. @throws the signal's reason */
@@ -83,6 +91,7 @@ export class Program implements Disposable {
   }
 
   #note(text: string): void {
+    this.#ready.resolve();
     this.#stderr = (this.#stderr + text).slice(-stderrLengthMax);
   }
 

@@ -1,7 +1,8 @@
 // The local-path volumes that the deletion of a data directory would destroy. It reads only the disk: a host that was
 // removed cannot reach the API, and a volume that the API does not know may be newer than a restore.
 import { basename, join } from "node:path";
-import { claimNamesFile, parseClaimNames, volumeFolder } from "@triarch/apimachinery";
+import { claimNamesFile, homeNameOfLink, parseClaimNames, volumeFolder } from "@triarch/apimachinery";
+import { ignoreMissing } from "@triarch/base";
 import type { WithPlatform } from "@triarch/platform";
 import { isCode } from "@triarch/reporting";
 
@@ -19,7 +20,10 @@ export async function heldVolumes(root: string, { platform }: WithPlatform<"file
     if (basename(kubeletDir) === "snapshots") continue;
     const claims = parseClaimNames(await files.readFile(join(kubeletDir, claimNamesFile), "utf8").catch(() => ""));
     for (const volumeRoot of await volumeRootsOf(root, kubeletDir, { platform })) {
-      const paths = await foldersIn(volumeRoot, { platform });
+      const paths = [
+        ...(await foldersIn(volumeRoot, { platform })),
+        ...(await pooledIn(volumeRoot, { platform })),
+      ].sort();
       // The others are the kubelet's and the file system's own, and the directories of deleted claims.
       const volumes = paths.filter((path) => !/^(\.|lost\+found$)/.test(basename(path)));
       held.push(...volumes.map((path) => ({ path, claim: claims.get(basename(path)) })));
@@ -45,6 +49,14 @@ export async function linkedVolumeRoots(
   const folder = join(kubeletDir, volumeFolder.links);
   const links = await files.readdir(folder).catch(() => []);
   return (await Promise.all(links.map((link) => files.readlink(join(folder, link)).catch(() => [])))).flat();
+}
+
+/** The links into the root's pool. Its image is in the root, so a deletion takes their files. */
+async function pooledIn(root: string, { platform: { files } }: WithPlatform<"files">): Promise<readonly string[]> {
+  const entries = (await files.readdir(root, { withFileTypes: true }).catch(ignoreMissing)) ?? [];
+  const links = entries.flatMap((entry) => (entry.isSymbolicLink() ? [join(root, entry.name)] : []));
+  const targets = await Promise.all(links.map((link) => files.readlink(link)));
+  return links.filter((_link, index) => homeNameOfLink(targets[index] ?? "") !== undefined);
 }
 
 /** Without links, whose targets a deletion leaves alone. */

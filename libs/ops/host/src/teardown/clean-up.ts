@@ -1,12 +1,14 @@
 // Removes what the host inventory assigns to `triarch down`, in its order.
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import { volumePool } from "@triarch/apimachinery";
 import { guardFolder } from "@triarch/failover";
-import { proxyStateDir, usesWireGuard, type Topology, type WorkerPlan } from "@triarch/host-files";
+import { linkedVolumeRoots, proxyStateDir, usesWireGuard, type Topology, type WorkerPlan } from "@triarch/host-files";
 import { typedSettings } from "@triarch/plans";
 import {
   hostNames,
   itemsRemovedBy,
   killPodProcesses,
+  mountTable,
   PodCgroups,
   removeEmptyFolders,
   removeLiveFiles,
@@ -79,6 +81,7 @@ function removalsOf(platform: Platform, topology: Topology): Record<RemovedBy<"d
     podCgroups: onNodes((node) => removePodCgroups(platform, node)),
     volumeBinds: onMachine(({ dataDir }) => removePodDirectories(platform, dataDir)),
     volumeMounts: unmount("pods", "nfs", "kubelet"),
+    volumePools: onNodes(({ dataDir }) => unmountPools(platform, dataDir)),
     secretsTmpfs: unmount("memory"),
     pluginFolders: onMachine(({ dataDir }) => removePluginFolders(platform, dataDir)),
     shutdownDelay: onMachine(() => removeShutdownDelay(platform)),
@@ -101,6 +104,16 @@ function removalsOf(platform: Platform, topology: Topology): Record<RemovedBy<"d
 
 function ownsMachine({ enter }: WorkerPlan): boolean {
   return enter.length === 0;
+}
+
+/** The mount table says which exist, so a folder whose disk hangs is touched only if it has a pool. */
+async function unmountPools(platform: Platform, dataDir: string): Promise<void> {
+  await unmountBelow(join(dataDir, "local-path", volumePool.folder), { platform });
+  const mounted = (await mountTable(platform)).map(({ path }) => path);
+  for (const root of await linkedVolumeRoots(dataDir, { platform })) {
+    if (mounted.some((path) => path.endsWith(join("/", basename(root), volumePool.folder))))
+      await unmountBelow(join(root, volumePool.folder), { platform });
+  }
 }
 
 async function killLeftPods(platform: Platform, { dataDir }: WorkerPlan): Promise<void> {

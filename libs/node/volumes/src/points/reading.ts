@@ -1,0 +1,47 @@
+// What reads a finished point.
+import { join } from "node:path";
+import type { Platform } from "@triarch/platform";
+import type { Home } from "../pool/home.ts";
+import { Program, runProgram, script } from "../programs/program.ts";
+import { confined, inBackground, pathFunctions, tarFlags } from "../programs/sandbox.ts";
+import { VolumeError } from "../programs/volume-error.ts";
+
+const differencesShownMax = 3;
+
+export function pointFolder({ work }: Home, atMs: number): string {
+  return join(work, "points", String(atMs));
+}
+
+/** @returns a program that prints a tar archive of `data`, or `data/PATH`. @throws VolumeError "notFound" */
+export async function archivePoint(
+  platform: Platform,
+  folder: string,
+  path: string,
+  signal: AbortSignal,
+): Promise<Program> {
+  const options = { signal, purpose: "read the point" };
+  const test = script(`${pathFunctions}\n[ -z "$2" ] || has "$1/data" "$2" || echo absent`, folder, path);
+  if ((await runProgram(platform, test, options)) !== "")
+    throw new VolumeError("notFound", `the point has no ${path}; paths begin at the volume's root`);
+  const archive = script(`exec tar -c --sparse ${tarFlags} --no-unquote -C /point -- "$1"`, join("data", path));
+  const tar = new Program(platform, confined({ readOnly: { "/point": folder } }, archive), options);
+  tar.stdin.end();
+  return tar;
+}
+
+/** Compares content and attributes. restic saves no sockets. @throws VolumeError "invalid" that names differences */
+export async function compareTrees(
+  platform: Platform,
+  { expected, actual }: { readonly expected: string; readonly actual: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const flags = "-n -c -rlptgoHAX --devices --numeric-ids --delete --out-format='!%i %n'";
+  const text = `rsync ${flags} /expected/ /actual/ | sed -n '/^[!*]/p' | sed -n '1,${differencesShownMax}p'`;
+  const command = confined({ readOnly: { "/expected": expected, "/actual": actual } }, script(text));
+  const output = await runProgram(platform, inBackground(command), { signal, purpose: "compare the files" });
+  if (output !== "")
+    throw new VolumeError(
+      "invalid",
+      `the restored files differ from the point: ${output.trim().replaceAll("\n", "; ")}`,
+    );
+}
