@@ -59,6 +59,7 @@ const folderOrders = {
     "quorum",
     "restore",
     "namespace",
+    "volumes",
     "inspect",
     "copy",
     "present",

@@ -1,7 +1,7 @@
 import { Option, type Command } from "commander";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
-import { duration } from "./options.ts";
+import { duration, json } from "./options.ts";
 import { targeting } from "./target.ts";
 
 const commands = () => import("../commands/volume.ts");
@@ -9,6 +9,62 @@ const commands = () => import("../commands/volume.ts");
 /** Registers `triarch volume`. */
 export function registerVolumeCommands(platform: Platform, program: Command): void {
   const volume = program.command("volume").description("manage the volumes of the default StorageClass");
+  targeting(platform, volume.command("list"))
+    .description("show each claim's node, use and newest copies; for one claim, all of its points and saved copies")
+    .argument("[selection]", "NAMESPACE, or NAMESPACE/CLAIM, which may have been deleted")
+    .addOption(json())
+    .action(lazy(platform, async () => (await commands()).listCommand));
+  targeting(platform, volume.command("backup"))
+    .description("capture claims and save them to the backups now; it fails if one does not leave its node")
+    .argument("[claims...]", "NAMESPACE/NAME")
+    .option("--all", "every local-path claim that has not opted out")
+    .addOption(json())
+    .action(lazy(platform, async () => (await commands()).backupCommand));
+  const option = (flags: string, text: string, ...conflicts: string[]) => new Option(flags, text).conflicts(conflicts);
+  targeting(platform, volume.command("restore"))
+    .description(
+      "bring back a file, a folder or all files of a claim; in place, unless --to-claim or --to-dir is given",
+    )
+    .argument("<claim>", "NAMESPACE/NAME")
+    .option("--to-time <time>", 'the newest copy that is not later than this: RFC 3339, a local time, or "10m ago"')
+    .addOption(option("--latest", "the newest copy (default)", "toTime"))
+    .option("--path <path>", "only this file or folder, from the volume's root")
+    .option("--to-claim <name>", "create this claim with the files; NAME or NAMESPACE/NAME")
+    .addOption(
+      option(
+        "--to-dir <dir>",
+        "write the files to DIR/data on this machine, or to a new subfolder if DIR exists",
+        "toClaim",
+        "node",
+      ),
+    )
+    .addOption(
+      option(
+        "--from-dir <dir>",
+        "take the files from this folder or file on this machine",
+        "toTime",
+        "latest",
+        "toClaim",
+        "toDir",
+      ),
+    )
+    .option("--node <name>", "the node of a new claim, or of a volume whose directory or node is missing")
+    .addOption(
+      option(
+        "--undo",
+        "bring back what the last restore replaced",
+        "toTime",
+        "latest",
+        "path",
+        "toClaim",
+        "toDir",
+        "fromDir",
+        "node",
+      ),
+    )
+    .option("-y, --yes", "do not prompt before files are replaced")
+    .addOption(json())
+    .action(lazy(platform, async () => (await commands()).restoreCommand));
   const timeout = new Option("--timeout <duration>", "how long to wait for the node");
   targeting(platform, volume.command("accept-empty"))
     .description("give a claim whose directory or node is missing an empty volume, so that its pods start")

@@ -1,8 +1,126 @@
-// `triarch volume accept-empty`.
+// `triarch volume`.
 import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
-import { acceptEmptyVolume } from "@triarch/admin";
-import { printable } from "@triarch/reporting";
+import {
+  acceptEmptyVolume,
+  backUpVolumes,
+  listVolumes,
+  parseRestoreOptions,
+  renderVolumes,
+  restoreVolume,
+  type BackupOutcome,
+  type VolumeRestoreOptions,
+  type VolumeRestoreOutcome,
+} from "@triarch/admin";
+import type { BalancedKubeClient } from "@triarch/client";
+import { OperationError, printable, printableJson, usageError, type Progress } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
+import { steadyProgress } from "../output/progress.ts";
+import { promptToContinue } from "../output/prompt.ts";
+
+type Flags = ClusterTarget & { readonly output?: "json" };
+
+interface Session {
+  readonly client: BalancedKubeClient;
+  readonly progress: Progress;
+  /** Runs work that shows itself, or waits for the operator. */
+  readonly visibly: <T>(work: () => Promise<T>) => Promise<T>;
+}
+
+const requestTimeoutMs = 30_000;
+const silenceMsMax = 2_500;
+
+export async function listCommand(
+  platform: Platform,
+  selection: string | undefined,
+  flags: Flags,
+  signal: AbortSignal,
+): Promise<number> {
+  const listing = await withSession(platform, flags, ({ client }) => listVolumes(client, selection, signal));
+  platform.console.log(
+    flags.output === "json" ? printableJson(listing) : renderVolumes(listing, platform.clock.nowMs()),
+  );
+  return Object.values(listing.history?.unknown ?? {}).some((gap) => gap !== undefined) ? 1 : 0;
+}
+
+export async function backupCommand(
+  platform: Platform,
+  claims: readonly string[],
+  flags: Flags & { readonly all?: boolean },
+  signal: AbortSignal,
+): Promise<number> {
+  if (claims.length > 0 === (flags.all === true)) throw usageError("pass either claims, as NAMESPACE/NAME, or --all");
+  const outcomes: BackupOutcome[] = [];
+  await withSession(platform, flags, async (session) => {
+    for await (const outcome of backUpVolumes(flags.all === true ? "all" : claims, { ...session, platform, signal })) {
+      outcomes.push(outcome);
+      const { claim, state, message } = outcome;
+      const mark = { saved: "", captured: "", skipped: "skipped: ", failed: "FAILED: " }[state];
+      if (flags.output !== "json") platform.console.log(printable(`${claim}: ${mark}${message}`));
+    }
+  });
+  if (flags.output === "json") platform.console.log(printableJson(outcomes));
+  else if (outcomes.length === 0) platform.console.log("No claim has a volume.");
+  return outcomes.every(({ state }) => state === "saved" || state === "skipped") ? 0 : 1;
+}
+
+export async function restoreCommand(
+  platform: Platform,
+  claim: string,
+  flags: Flags & VolumeRestoreOptions & { readonly yes?: boolean },
+  signal: AbortSignal,
+): Promise<number> {
+  const note = (text: string): void => platform.console.error(printable(text));
+  const announce = flags.output === "json" ? note : (text: string) => platform.console.log(printable(text));
+  const intent = parseRestoreOptions(platform, claim, flags, note);
+  const outcome = await withSession(platform, flags, (session) => {
+    const confirm = async (): Promise<void> => {
+      if (flags.yes === true) return;
+      if (platform.process.stdin.isTTY && (await session.visibly(() => promptToContinue(platform, signal)))) return;
+      throw new OperationError("notConfirmed", "the restore was not confirmed; nothing was changed", {
+        remedy: "pass --yes, or keep the present files by restoring with --to-claim or --to-dir",
+      });
+    };
+    return restoreVolume(intent, { ...session, platform, announce, confirm, signal });
+  });
+  platform.console.log(
+    flags.output === "json" ? printableJson(outcome) : restoredLines(outcome).map(printable).join("\n"),
+  );
+  return outcome.state === "done" ? 0 : 1;
+}
+
+function restoredLines({ claim, path, state, ofMs, directory, undo }: VolumeRestoreOutcome): readonly string[] {
+  if (state === "survived")
+    return [`Nothing was changed: ${claim} has its directory again. Repeat the command to replace its files.`];
+  const what = `${path === undefined ? "the files" : JSON.stringify(path)}${ofMs === undefined ? "" : ` as of ${new Date(ofMs).toISOString()}`}`;
+  const restored = `Restored ${what} to ${directory ?? `the claim ${claim}`}.`;
+  return undo === undefined ? [restored] : [restored, "To bring back what this has replaced, run:", `  ${undo}`];
+}
+
+/** Outside the steps of `progress`, it says every few seconds that it waits. */
+async function withSession<T>(platform: Platform, flags: Flags, work: (session: Session) => Promise<T>): Promise<T> {
+  const shown = steadyProgress(platform);
+  let isVisible = false;
+  using waiting = platform.timers.every(silenceMsMax, () => isVisible || shown.note("waiting for the cluster"));
+  const visibly: Session["visibly"] = async (shownWork) => {
+    isVisible = true;
+    try {
+      return await shownWork();
+    } finally {
+      isVisible = false;
+      waiting.refresh();
+    }
+  };
+  const progress: Progress = {
+    note: (text) => shown.note(text),
+    step: (title, stepWork, summary) => visibly(() => shown.step(title, stepWork, summary)),
+  };
+  const client = await (await openCluster(flags, { platform })).connect("triarch-volume", requestTimeoutMs);
+  try {
+    return await work({ client, progress, visibly });
+  } finally {
+    await client.close();
+  }
+}
 
 export async function acceptEmptyCommand(
   platform: Platform,

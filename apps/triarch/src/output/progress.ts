@@ -7,8 +7,18 @@ import type { Platform } from "@triarch/platform";
 const frames = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const titleWidth = 34;
 const logPeriodMs = 10_000;
+const steadyPeriodMs = 2_500;
 
-export function terminalProgress(platform: Platform, stream = platform.process.stderr): Progress {
+/** Without a terminal too, it writes a line every few seconds, even if the detail has not changed. */
+export function steadyProgress(platform: Platform): Progress {
+  return terminalProgress(platform, platform.process.stderr, { isSteady: true });
+}
+
+export function terminalProgress(
+  platform: Platform,
+  stream = platform.process.stderr,
+  { isSteady = false } = {},
+): Progress {
   const live = stream.isTTY;
   const write = (line: string): void => void stream.write(`${live ? "\r\u001b[2K" : ""}${line}\n`);
   return {
@@ -25,10 +35,13 @@ export function terminalProgress(platform: Platform, stream = platform.process.s
       };
       let logged: string | undefined;
       const log = (): void => {
-        if (detail !== logged) write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
+        if (isSteady || detail !== logged)
+          write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
         logged = detail;
       };
-      const timer = live ? platform.timers.every(100, paint) : platform.timers.every(logPeriodMs, log).unref();
+      const timer = live
+        ? platform.timers.every(100, paint)
+        : platform.timers.every(isSteady ? steadyPeriodMs : logPeriodMs, log).unref();
       const seconds = (): string => colours.dim(`${((platform.clock.monotonicMs() - startedAt) / 1000).toFixed(1)} s`);
       try {
         const result = await work({ detail: (text) => (detail = printable(text)) });

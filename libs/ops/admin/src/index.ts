@@ -48,3 +48,12 @@ export { describeRoundTrips, longestDistanceMs } from "./status/round-trips.ts";
 export { confirmOff } from "./lifecycle/confirm-off.ts";
 export { claimFactsOf, type ClaimFacts, type ForeignClaim, type LocalClaim } from "./volumes/claim-facts.ts";
 export { readClaimFacts } from "./volumes/read-claims.ts";
+export { backUpVolumes, type BackupOutcome } from "./volumes/backup-volumes.ts";
+export { listVolumes } from "./volumes/list-volumes.ts";
+export { renderVolumes } from "./volumes/render-volumes.ts";
+export {
+  parseRestoreOptions,
+  type VolumeRestoreOptions,
+  type VolumeRestoreOutcome,
+} from "./volumes/restore-options.ts";
+export { restoreVolume } from "./volumes/restore-volume.ts";

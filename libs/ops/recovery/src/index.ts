@@ -37,3 +37,12 @@ export {
 export { renderSurvey } from "./quorum/survivors.ts";
 export { nextSteps } from "./stores/target.ts";
 export { documentsOf, type Translation, translationOfCluster } from "./restore/old-configuration.ts";
+export { isCopyTime, readClaimCopies, type ClaimCopies } from "./volumes/claim-copies.ts";
+export { chooseCopy, copyText, copyTimeText, sourceOf, type VolumeCopy } from "./volumes/copy-choice.ts";
+export {
+  byteProgressText,
+  followRestore,
+  ignoreNotFound,
+  readVolumeAndNode,
+  restoreProgressText,
+} from "./volumes/follow-restore.ts";

@@ -103,16 +103,16 @@ t.test("a volume goes back to its own claim only", async (t) => {
   const volume = { ...volumeOf({ ...own, uid: "" }, "Delete"), metadata: { uid: "new", annotations } };
   const after = (report: string) =>
     step({ volume, node: { metadata: { annotations: { [localPath.restoredAnnotation]: report } } } });
-  t.same(["old=found", "old=missing,new=found", "new=missing"].map(after), ["wait", "reserve", "discard"]);
+  t.same(["old=found", "old=missing,new=found", "new=missing"].map(after), ["wait", "reserve", "reserve"]);
 
   const provisioned = { ...annotations, [volumeAnnotations.provisionedBy]: localPath.provisioner };
   const local = { ...volume, metadata: { uid: "new", annotations: provisioned } };
   const facts = { savedClaim, savedVolume: { ...local, ...volumeOf(own) }, claim: undefined, volume: local };
   const node = { metadata: { annotations: { [localPath.restoredAnnotation]: "all,new=missing" } } };
-  t.match(planVolumeStep({ ...facts, node }), { kind: "reserve", lack: "accept-empty shop/data`" });
+  t.match(planVolumeStep({ ...facts, node }), { kind: "reserve", missing: "directory" });
   t.match(planVolumeStep({ ...facts, node, claim: savedClaim }), { kind: "lacking" });
   t.match(planVolumeStep({ ...facts, node: undefined, volume: undefined }), { kind: "recreate" });
-  t.match(planVolumeStep({ ...facts, node: undefined }), { kind: "reserve", lack: "--node NODE" });
+  t.match(planVolumeStep({ ...facts, node: undefined }), { kind: "reserve", missing: "node" });
 });
 
 t.test("an unfinished Job keeps the outcomes of its pods, and the report says what starts again", async (t) => {

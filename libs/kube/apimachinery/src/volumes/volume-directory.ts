@@ -33,11 +33,6 @@ export function directoryStateOf({ metadata }: PersistentVolume): "requested" | 
   return state === undefined || state === "requested" ? state : "expected";
 }
 
-/** Whether the Node lists every missing directory. One that a kubelet of 0.4.0 or earlier stored does not. */
-export function checksDirectories({ metadata }: Node): boolean {
-  return metadata?.annotations?.[localPath.restoredAnnotation]?.split(",", 1)[0] === volumeDirectory.completeReport;
-}
-
 /** @param node the volume's own, or undefined if it does not exist */
 export function missingPartOf(volume: PersistentVolume, node: Node | undefined): "directory" | "node" | undefined {
   if (!isLocalPathVolume(volume)) return undefined;

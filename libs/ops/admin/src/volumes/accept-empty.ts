@@ -1,18 +1,11 @@
 // `triarch volume accept-empty`: requests an empty directory for a claim whose data is missing, and waits for it.
 import { hasStatus, type ClusterConnection } from "@triarch/cluster-api";
-import {
-  directoryStateOf,
-  isReservedFor,
-  localPathNode,
-  missingPartOf,
-  timeText,
-  type Node,
-  type PersistentVolume,
-  type PersistentVolumeClaim,
-} from "@triarch/apimachinery";
+import { directoryStateOf, missingPartOf, timeText, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { durationText, OperationError, usageError } from "@triarch/reporting";
+import { ignoreNotFound } from "@triarch/recovery";
+import { durationText, OperationError } from "@triarch/reporting";
 import { planAcceptance, type AcceptancePlan } from "./acceptance-plan.ts";
+import { findClaim, parseClaimName, requireLocalVolume } from "./claim-lookup.ts";
 
 export interface AcceptEmptyOptions {
   /** Default: the volume's own. */
@@ -87,34 +80,10 @@ async function hasDirectory(client: KubeClient, claim: string): Promise<boolean>
   return directoryStateOf(volume) === "expected" && missingPartOf(volume, node) === undefined;
 }
 
-async function readVolume(client: KubeClient, claimKey: string) {
-  const [, namespace, name] = /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(claimKey) ?? [];
-  if (namespace === undefined || name === undefined) throw usageError(`"${claimKey}" is not NAMESPACE/CLAIM`);
-  const remedy = `see \`kubectl -n ${namespace} get pvc\``;
-  const claim = await client
-    .get<PersistentVolumeClaim>(resourceRefs.persistentVolumeClaims, { namespace, name })
-    .catch(ignoreNotFound);
-  if (claim === undefined) throw new OperationError("notFound", `there is no claim ${claimKey}`, { remedy });
-  const { volumeName = "" } = claim.spec ?? {};
-  const volume =
-    volumeName === ""
-      ? undefined
-      : await client.get<PersistentVolume>(resourceRefs.persistentVolumes, { name: volumeName }).catch(ignoreNotFound);
-  // A tenant can name any volume in a claim. Only the volume's own reference proves that they are bound.
-  if (volume === undefined || !isReservedFor(volume, claim))
-    throw new OperationError("rejected", `claim ${claimKey} is not bound to a volume`, { remedy });
-  const nodeName = localPathNode(volume);
-  if (nodeName === undefined) {
-    const message = `claim ${claimKey} has no local-path volume`;
-    throw new OperationError("rejected", message, { remedy: "use the tools of its storage driver" });
-  }
-  return { volume, nodeName, node: await findNode(client, nodeName) };
+async function readVolume(client: KubeClient, claim: string) {
+  return requireLocalVolume(await findClaim(client, parseClaimName(claim)));
 }
 
 async function findNode(client: KubeClient, name: string): Promise<Node | undefined> {
   return name === "" ? undefined : client.get<Node>(resourceRefs.nodes, { name }).catch(ignoreNotFound);
-}
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!hasStatus(error, 404)) throw error;
 }

@@ -11,6 +11,7 @@ import {
   type JsonObject,
 } from "@triarch/apimachinery";
 import { backupKeyPrefix, encodeSchedule, snapshotScheduleKey } from "@triarch/backups";
+import { getsFilesBack } from "../rows/file-requests.ts";
 import { withdrawEndpoints } from "../rows/pod-endpoints.ts";
 import type { EditableRows, RowEditor } from "../rows/row-edits.ts";
 import { metadataField } from "../rows/stored-objects.ts";
@@ -115,7 +116,10 @@ function forgetMachines(rows: EditableRows): string[] {
   return listing("the addresses of the Nodes", names);
 }
 
-/** The copy never deletes a volume of the original, and schedules no pod that uses one. */
+/**
+ * The copy never deletes a volume of the original, and schedules no pod that uses one. A local-path volume becomes the
+ * copy's own: its fence lasts until the provisioner gives it one of the copy's nodes.
+ */
 function fenceVolumes(rows: EditableRows): string[] {
   const names: string[] = [];
   for (const [key, volume] of rows.objects(prefixes.volumes)) {
@@ -126,9 +130,13 @@ function fenceVolumes(rows: EditableRows): string[] {
       ...term,
       matchExpressions: [...listAt(term, "matchExpressions"), { key: volumesLabel, operator: "Exists" }],
     }));
-    const fenced = { persistentVolumeReclaimPolicy: "Retain", nodeAffinity: { required: { nodeSelectorTerms } } };
-    rows.putObject(key, { ...volume, spec: { ...spec, ...fenced } });
-    names.push(metadataField(volume, "name"));
+    const staysOriginal = !getsFilesBack(volume);
+    const retained = staysOriginal && { persistentVolumeReclaimPolicy: "Retain" };
+    rows.putObject(key, {
+      ...volume,
+      spec: { ...spec, ...retained, nodeAffinity: { required: { nodeSelectorTerms } } },
+    });
+    if (staysOriginal) names.push(metadataField(volume, "name"));
   }
   return listing(`the deletion, and the use on nodes without the label ${volumesLabel}, of the volumes`, names);
 }

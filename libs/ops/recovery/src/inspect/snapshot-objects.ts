@@ -34,6 +34,8 @@ export interface ObjectRow extends LiveRow {
 export interface SnapshotObjects extends AsyncDisposable {
   /** Why the newest recovery file beside it cannot be read. */
   readonly recoveryProblem?: string | undefined;
+  /** The time of the point in an archive. Absent for a snapshot file. */
+  readonly atMs?: number | undefined;
   rows(select?: (key: string, resource: KeyResource) => boolean): AsyncIterable<ObjectRow>;
   /** Decodes another value of a key that the API serves, with this snapshot's keys. */
   decode(key: string, value: Uint8Array): JsonObject | string;
@@ -61,7 +63,7 @@ export async function openObjects(
     );
     await downloadSnapshot(access, await newestMember(access), file, { signal });
   }
-  const { reader, attachments, recovery } = cleanup.use(
+  const { reader, attachments, recovery, point } = cleanup.use(
     await openSnapshot(file, location === undefined ? {} : options, { signal, platform }),
   );
   const directory =
@@ -83,6 +85,7 @@ export async function openObjects(
   const held = cleanup.move();
   return {
     recoveryProblem: recovery?.problem,
+    atMs: point?.atMs,
     async *rows(select = () => true) {
       for await (const row of liveRows(reader, (key) => key.startsWith("/registry/"))) {
         signal?.throwIfAborted();

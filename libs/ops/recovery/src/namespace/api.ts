@@ -100,12 +100,6 @@ export class NamespaceApi {
     }
   }
 
-  /** Deletes the object, provided that it is still at the version that the caller read. */
-  async delete(collection: string, live: JsonObject): Promise<void> {
-    const body = { preconditions: { resourceVersion: metadataField(live, "resourceVersion") } };
-    await this.#send({ method: "DELETE", path: pathOf(collection, metadataField(live, "name")), body });
-  }
-
   #collection(apiVersion: string, resource: string, namespaced: boolean): string {
     return `${apiRoot(apiVersion)}${namespaced ? `/namespaces/${encodeURIComponent(this.#namespace)}` : ""}/${resource}`;
   }

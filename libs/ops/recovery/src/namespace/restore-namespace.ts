@@ -2,11 +2,13 @@
 // result with the backup. Objects that existed before are left as they are, which makes the command safe to repeat.
 import { openCluster } from "@triarch/cluster-api";
 import type { JsonObject } from "@triarch/apimachinery";
-import { OperationError } from "@triarch/reporting";
+import { OperationError, type Progress } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { NamespaceApi } from "./api.ts";
 import { compareNamespace } from "./comparison.ts";
 import { withCurrentEndpoints } from "./endpoints.ts";
+import type { RestoredTime } from "./files-plan.ts";
+import { MissingFiles } from "./files.ts";
 import { restoreManager } from "./managers.ts";
 import { ObjectRestorer, type ObjectOutcome } from "./objects.ts";
 import {
@@ -22,6 +24,7 @@ import { withKeptAddressesFirst } from "./status-plan.ts";
 import { takenAddresses } from "./status.ts";
 import { reserveVolumes } from "./volumes.ts";
 import { belongsTo, openObjects, type ObjectSourceOptions, type SnapshotObjects } from "../inspect/snapshot-objects.ts";
+import { snapshotTimeMs, systemLeasePrefix } from "../rows/file-requests.ts";
 import { metadataField } from "../rows/stored-objects.ts";
 
 export interface NamespaceRestoreOptions extends ObjectSourceOptions {
@@ -29,6 +32,8 @@ export interface NamespaceRestoreOptions extends ObjectSourceOptions {
   readonly namespace: string;
   readonly dryRun?: boolean;
   readonly dropUnreadable?: boolean;
+  /** Shows the wait for the files of volumes. */
+  readonly progress?: Progress;
 }
 
 export type { ObjectOutcome };
@@ -37,11 +42,12 @@ interface SavedNamespace {
   readonly saved: readonly SavedObject[];
   /** The PersistentVolumes that its claims name. */
   readonly volumes: ReadonlyMap<string, JsonObject>;
+  readonly time: RestoredTime;
 }
 
 /**
  * Reports each object as soon as it is done, and then each difference from the backup.
- * @returns how many objects could not be created, or differ in a way that matters
+ * @returns how many objects could not be created, lack their files, or differ in a way that matters
  */
 export async function restoreNamespace(
   file: string,
@@ -67,9 +73,12 @@ export async function restoreNamespace(
     await restorer.restore(item);
   }
   await restorer.finishConfiguration();
+  const files = new MissingFiles({ platform, client, time: backup.time, progress: options.progress, signal });
   const volumes = await reserveVolumes(platform, planned.filter(isClaim), {
     api,
     volumes: backup.volumes,
+    files,
+    time: backup.time,
     dryRun,
     signal,
   });
@@ -79,13 +88,18 @@ export async function restoreNamespace(
   }
   for (const [item, reason] of skipped) report({ label: labelOf(item), outcome: `skipped: ${reason}` });
 
-  const lacking = planned.filter((item) => volumes.get(item)?.kind === "lacking");
-  const countFailed = (): number => new Set([...restorer.failed, ...lacking]).size;
+  const withoutFiles = planned.filter((item) => volumes.get(item)?.hasLostFiles === true);
+  const countFailed = (): number => new Set([...restorer.failed, ...withoutFiles]).size;
   if (dryRun) return { failed: countFailed() };
   for (const item of planned) {
     signal?.throwIfAborted();
     await restorer.restoreManagers(item);
   }
+
+  // The nodes work on all requests at once, while the objects are compared.
+  const lacking = planned.filter((item) => volumes.get(item)?.kind === "lacking" && !restorer.failed.has(item));
+  const requests = [];
+  for (const item of lacking) requests.push({ item, outcomeOf: await files.request(volumeNameOf(item.object)) });
 
   let failed = countFailed();
   const restored = planned.filter((item) => !restorer.failed.has(item));
@@ -97,6 +111,11 @@ export async function restoreNamespace(
   )) {
     if (matters) failed += 1;
     report({ label, outcome: `${matters ? "FAILED: differs from the backup" : "differs"}: ${description}` });
+  }
+  for (const { item, outcomeOf } of requests) {
+    const { note, hasFailed } = await outcomeOf();
+    if (hasFailed) failed += 1;
+    report({ label: labelOf(item), outcome: note });
   }
   return { failed };
 }
@@ -134,5 +153,13 @@ async function readNamespace(
     saved.filter(isClaim).map(({ object }) => `/registry/persistentvolumes/${volumeNameOf(object)}`),
   );
   const volumes = keys.size === 0 ? [] : await read((key) => keys.has(key));
-  return { saved, volumes: new Map(volumes.map(({ object }) => [metadataField(object, "name"), object])) };
+  const needsTime = snapshot.atMs === undefined && volumes.length > 0;
+  const leases = needsTime ? await read((key) => key.startsWith(systemLeasePrefix)) : [];
+  const objectsOf = (items: readonly SavedObject[]): JsonObject[] => items.map(({ object }) => object);
+  const atMs = snapshot.atMs ?? snapshotTimeMs(objectsOf(leases), objectsOf(volumes));
+  return {
+    saved,
+    volumes: new Map(volumes.map(({ object }) => [metadataField(object, "name"), object])),
+    time: { atMs, asOfMs: options.latest === true ? undefined : atMs },
+  };
 }

@@ -3,8 +3,6 @@
 // A tenant writes its claims, so a claim's volumeName and annotations prove nothing. Only the claimRef of the
 // PersistentVolume does, and it must name the claim both in the backup and now.
 import {
-  acceptEmptyCommand,
-  checksDirectories,
   isLocalPathVolume,
   isReservedFor,
   localPath,
@@ -26,17 +24,17 @@ export interface VolumeFacts {
   readonly node: Node | undefined;
 }
 
+type MissingPart = ReturnType<typeof missingPartOf>;
+
 export type VolumeStep =
   /** The claim had no volume of its own, or exists and needs nothing. */
   | { readonly kind: "none" }
   /** Points the volume at the claim's name, without a UID. The binder completes that when the claim exists. */
-  | { readonly kind: "reserve"; readonly lack?: string | undefined }
+  | { readonly kind: "reserve"; readonly missing?: MissingPart }
   /** The claim is bound, and its pods wait for data that is missing. */
-  | { readonly kind: "lacking"; readonly lack: string }
+  | { readonly kind: "lacking"; readonly missing: NonNullable<MissingPart> }
   /** Creates a local-path volume again, which requests its directory from the node. */
   | { readonly kind: "recreate" }
-  /** Deletes the volume that was created again, on a node whose kubelet would not make its pods wait. */
-  | { readonly kind: "discard"; readonly reason: string }
   | { readonly kind: "gone"; readonly reason: string }
   | { readonly kind: "wait"; readonly reason: string };
 
@@ -52,9 +50,9 @@ export function planVolumeStep({ savedClaim, savedVolume, claim, volume, node }:
   if (claim !== undefined && claim.spec?.volumeName !== name) return { kind: "none" };
   const isLocal = node !== undefined || isLocalPathVolume(savedVolume);
   if (volume === undefined) return isLocal && claim === undefined ? { kind: "recreate" } : gone("no longer exists");
-  const lack = lackOf(volume, node);
+  const missing = missingPartOf(volume, node);
   if (claim !== undefined && isReservedFor(volume, claim))
-    return lack === undefined ? { kind: "none" } : { kind: "lacking", lack };
+    return missing === undefined ? { kind: "none" } : { kind: "lacking", missing };
   const { claimRef } = volume.spec ?? {};
   const { namespace, name: claimName } = savedClaim.metadata ?? {};
   if (claimRef !== undefined && (claimRef.namespace !== namespace || claimRef.name !== claimName))
@@ -62,15 +60,7 @@ export function planVolumeStep({ savedClaim, savedVolume, claim, volume, node }:
   if (isBeingReclaimed(volume))
     return { kind: "wait", reason: `its volume ${name} is still being deleted; check its node or its provisioner` };
   const isRequested = volume.metadata?.annotations?.[localPath.restoreAnnotation] !== undefined && !claimRef?.uid;
-  return isRequested ? afterRequest(volume, node) : { kind: "reserve", lack };
-}
-
-function lackOf(volume: PersistentVolume, node: Node | undefined): string | undefined {
-  const missing = missingPartOf(volume, node);
-  if (missing === undefined) return undefined;
-  const cause = missing === "node" ? "does not exist" : `does not have the data of ${volume.metadata?.name}`;
-  const remedy = `bring it back, or run \`${acceptEmptyCommand(volume, missing)}\``;
-  return `its pods wait, because node ${localPathNode(volume)} ${cause}; ${remedy}`;
+  return isRequested ? afterRequest(volume, node) : { kind: "reserve", missing };
 }
 
 /** Its provisioner may be removing the data already, so a new claimRef could hand out part of it. */
@@ -82,10 +72,7 @@ function isBeingReclaimed({ metadata, spec, status }: PersistentVolume): boolean
 function afterRequest(volume: PersistentVolume, node: Node | undefined): VolumeStep {
   const [name, nodeName] = [volume.metadata?.name, localPathNode(volume)];
   const data = node === undefined ? "missing" : restoredDataOf(node, volume);
-  if (data === "found") return { kind: "reserve" };
-  if (data === "missing" && (node === undefined || checksDirectories(node)))
-    return { kind: "reserve", lack: lackOf(volume, node) };
-  if (data === "missing") return { kind: "discard", reason: `node ${nodeName} does not have the data of ${name}` };
+  if (data !== undefined) return { kind: "reserve", missing: missingPartOf(volume, node) };
   return {
     kind: "wait",
     reason: `node ${nodeName} has not reported on volume ${name}; start or upgrade it, or delete the Node to give up its data`,

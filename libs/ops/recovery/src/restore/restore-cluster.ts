@@ -34,6 +34,7 @@ import { presentEditors } from "../present/editors.ts";
 import { readOldStore, type OldStore } from "../present/present-state.ts";
 import { withWorkerOf } from "./rebuilt-worker.ts";
 import { restoredKeys, type KeyOptions } from "./restored-keys.ts";
+import { FileRequests } from "../rows/file-requests.ts";
 import { EditingReview } from "../rows/row-edits.ts";
 import { workersFor } from "../validation/row-validator.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/source.ts";
@@ -148,7 +149,14 @@ export async function restoreCluster(
     options,
     found.kind === "empty" ? undefined : found.spec.clusterId,
   );
-  const editing = new EditingReview(review, [...editors, sources, inSnapshot], encryption, move?.rows);
+  const fileRequests = new FileRequests({
+    id: platform.random.uuid(),
+    asOf: options.latest === true ? "latest" : (snapshot.point?.atMs ?? "snapshot"),
+    isCopy: options.copy === true,
+  });
+  // The volumes of another distribution are in no backup of ours.
+  const allEditors = [...editors, sources, ...(move === undefined ? [fileRequests] : []), inSnapshot];
+  const editing = new EditingReview(review, allEditors, encryption, move?.rows);
   await progress.step(
     "Validating and writing rows",
     (step) => {
@@ -193,7 +201,11 @@ export async function restoreCluster(
   const next = nextSteps(target, options.dataDir, kept, { isCopy: options.copy === true });
   const moved = move === undefined ? [] : moveSummary(move, workspace.root);
   const unmatched = move === undefined ? [] : nodeNameWarning(move.changes, nodesOf(target));
-  return [`Restored into ${workspace.root}.`, ...[...moved, ...report, ...unmatched].map(printable), next].join("\n");
+  return [
+    `Restored into ${workspace.root}.`,
+    ...[...moved, ...report, ...fileRequests.lines, ...unmatched].map(printable),
+    next,
+  ].join("\n");
 }
 
 function nodesOf({ description }: Target): NewNodes {

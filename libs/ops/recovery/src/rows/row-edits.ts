@@ -26,7 +26,7 @@ export class EditableRows {
     this.#decoder = new RowDecoder(encryption);
   }
 
-  /** As in the snapshot, like all reads. */
+  /** As in the snapshot, like `objects` and `object`. */
   keys(prefix: string): string[] {
     return [...this.#values.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
@@ -46,7 +46,20 @@ export class EditableRows {
 
   /** @returns undefined also if it cannot be decoded */
   object(key: string): JsonObject | undefined {
-    const [resource, value] = [resourceOfKey(key), this.#values.get(key)];
+    return this.#decode(key, this.#values.get(key));
+  }
+
+  /** Unlike `objects`, with the changes that were made so far. */
+  *editedObjects(prefix: string): Generator<[key: string, object: JsonObject]> {
+    const keys = new Set([...this.keys(prefix), ...this.changes.keys().filter((key) => key.startsWith(prefix))]);
+    for (const key of [...keys].sort()) {
+      const object = this.#decode(key, (this.changes.has(key) ? this.changes : this.#values).get(key));
+      if (object !== undefined) yield [key, object];
+    }
+  }
+
+  #decode(key: string, value: Uint8Array | undefined): JsonObject | undefined {
+    const resource = resourceOfKey(key);
     const object = resource && value && this.#decoder.tryDecode(resource, key, value);
     return typeof object === "object" ? object : undefined;
   }

@@ -1,0 +1,74 @@
+// Finds a claim, its volume and its node by the name that an operator has typed.
+import {
+  isReservedFor,
+  localPathNode,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+} from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { ignoreNotFound, readVolumeAndNode } from "@triarch/recovery";
+import { OperationError, usageError } from "@triarch/reporting";
+
+export interface ClaimName {
+  readonly namespace: string;
+  readonly name: string;
+  /** `NAMESPACE/NAME` */
+  readonly key: string;
+}
+
+export interface FoundClaim {
+  readonly name: ClaimName;
+  readonly claim: PersistentVolumeClaim | undefined;
+  /** Undefined unless the claim is bound to it. */
+  readonly volume: PersistentVolume | undefined;
+  readonly node: Node | undefined;
+}
+
+/** As kubectl prints it with `-o name`. */
+const kindPrefix = /^(?:pvc|persistentvolumeclaims?)\/(?=.*\/)/;
+const label = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
+const namespacePattern = new RegExp(`^(?=.{1,63}$)${label}$`);
+const namePattern = new RegExp(`^(?=.{1,253}$)${label}(?:\\.${label})*$`);
+
+/** @param namespace of a name without one. @throws OperationError "usage" */
+export function parseClaimName(typed: string, defaultNamespace?: string): ClaimName {
+  const parts = typed.trim().replace(kindPrefix, "").replace(/\/$/, "").split("/");
+  const [namespace = "", name = "", ...rest] = parts.length === 1 ? [defaultNamespace, ...parts] : parts;
+  if (namespacePattern.test(namespace) && namePattern.test(name) && rest.length === 0)
+    return { namespace, name, key: `${namespace}/${name}` };
+  const remedy = rest.length > 0 ? "pass a path in the volume with --path" : "`triarch volume list` shows the claims";
+  throw usageError(`${JSON.stringify(typed)} is not NAMESPACE/CLAIM`, remedy);
+}
+
+/** A namespace, or one claim. @throws OperationError "usage" */
+export function parseClaimSelection(typed: string): { readonly namespace: string; readonly claim?: ClaimName } {
+  const namespace = typed.trim().replace(/\/$/, "");
+  if (namespacePattern.test(namespace)) return { namespace };
+  const claim = parseClaimName(typed);
+  return { namespace: claim.namespace, claim };
+}
+
+export async function findClaim(client: Pick<KubeClient, "get">, name: ClaimName): Promise<FoundClaim> {
+  const claim = await client
+    .get<PersistentVolumeClaim>(resourceRefs.persistentVolumeClaims, { namespace: name.namespace, name: name.name })
+    .catch(ignoreNotFound);
+  const unbound = { name, claim, volume: undefined, node: undefined };
+  if (!claim?.spec?.volumeName) return unbound;
+  const { volume, node } = await readVolumeAndNode(client, claim.spec.volumeName);
+  // A tenant can name any volume in a claim. Only the volume's own reference proves that they are bound.
+  return volume !== undefined && isReservedFor(volume, claim) ? { name, claim, volume, node } : unbound;
+}
+
+/** @throws OperationError unless the claim is bound to a local-path volume */
+export function requireLocalVolume({ name, claim, volume, node }: FoundClaim) {
+  const remedy = `see \`kubectl -n ${name.namespace} get pvc\``;
+  if (claim === undefined) throw new OperationError("notFound", `there is no claim ${name.key}`, { remedy });
+  if (volume === undefined)
+    throw new OperationError("rejected", `claim ${name.key} is not bound to a volume`, { remedy });
+  const nodeName = localPathNode(volume);
+  if (nodeName !== undefined) return { volume, nodeName, node };
+  throw new OperationError("rejected", `claim ${name.key} has no local-path volume`, {
+    remedy: "use the tools of its storage driver, or Velero (docs/guides/velero.md)",
+  });
+}

@@ -1,0 +1,70 @@
+// The text of `triarch volume list`. Pure.
+import { copyTimeText, restoreProgressText } from "@triarch/recovery";
+import { bytesText, durationText, printable, renderTable } from "@triarch/reporting";
+import type { LocalClaim } from "./claim-facts.ts";
+import type { VolumeListing } from "./list-volumes.ts";
+
+export function renderVolumes({ claims, history }: VolumeListing, nowMs: number): string {
+  const ago = (atMs: number | undefined): string => (atMs === undefined ? "-" : `${durationText(nowMs - atMs)} ago`);
+  const age = (copy: LocalClaim["point"]): string =>
+    copy !== undefined && copy.currentAtMs > copy.atMs
+      ? `${ago(copy.atMs)} (current ${ago(copy.currentAtMs)})`
+      : ago(copy?.atMs);
+  const rows = claims.map((facts) => {
+    if (facts.kind === "unbound") return [facts.claim, "-", "-", "-", "-", "-", "no volume yet"];
+    const size = bytesText(facts.sizeBytes);
+    if (facts.kind === "foreign")
+      return [facts.claim, "-", "-", size, "-", "-", `not a local-path volume (${facts.driver}): use Velero`];
+    const used = facts.usedBytes === undefined ? "-" : bytesText(facts.usedBytes);
+    return [facts.claim, facts.node, used, size, age(facts.point), age(facts.saved), notesOf(facts).join("; ")];
+  });
+  const table = renderTable(["CLAIM", "NODE", "USED", "SIZE", "POINT", "SAVED", "NOTE"], rows);
+  if (history === undefined) return claims.length === 0 ? "There are no claims." : table;
+  const copies = history.copies.map((copy) => [
+    copyTimeText(copy.atMs),
+    ago(copy.atMs),
+    copy.kind === "point" ? "point" : copy.isPoint ? "saved" : "saved, no point",
+    copy.kind === "point" ? "-" : bytesText(copy.sizeBytes),
+    copy.volume,
+  ]);
+  const { claim, location, replaced, unknown } = history;
+  const notes = [
+    location !== undefined && `The saved copies are in ${location}.`,
+    replaced !== undefined &&
+      `What the restore of ${copyTimeText(replaced.atMs)} replaced is kept: \`triarch volume restore ${claim} --undo\``,
+    ...[unknown.points, unknown.saved].map((gap) => gap !== undefined && `warning: ${gap}`),
+  ];
+  return [
+    claims.length > 0 ? table : `The claim ${claim} does not exist. --to-claim and --to-dir restore its copies.`,
+    "",
+    copies.length > 0
+      ? renderTable(["TIME", "AGE", "KIND", "SIZE", "VOLUME"], copies)
+      : "No point or saved copy is known.",
+    ...notes.filter((note) => note !== false).map(printable),
+  ].join("\n");
+}
+
+function notesOf(facts: LocalClaim): readonly string[] {
+  const { node, nodeState, missing, restore, lastRestore } = facts;
+  const notes = [
+    restore !== undefined && restoreNote(restore),
+    restore === undefined && lastRestore?.state === "failed" && `the last restore failed: ${lastRestore.message}`,
+    lastRestore?.state === "done" &&
+      lastRestore.ofMs !== undefined &&
+      `last restored to ${copyTimeText(lastRestore.ofMs)}`,
+    missing === "node" && `its node ${node} does not exist`,
+    missing === "directory" && "its directory is missing",
+    missing !== undefined && restore === undefined && `run \`triarch volume restore ${facts.claim} --latest\``,
+    nodeState === "down" && `${node} is not ready`,
+    nodeState === "incapable" && `the kubelet of ${node} makes no backups`,
+    facts.intervalMs === undefined && "opted out of backups",
+    facts.kind === "plain" && "a plain directory: no point",
+    ...facts.problems.map(({ message }) => message),
+  ];
+  return notes.filter((note) => note !== false);
+}
+
+function restoreNote(restore: NonNullable<LocalClaim["restore"]>): string {
+  if ("id" in restore) return `restoring: ${restoreProgressText(restore)}`;
+  return restore.state === "requested" ? "a restore is requested" : "its request for a restore is invalid";
+}
