@@ -28,6 +28,7 @@ const packages = [
   ..."linux-image-amd64 docker.io docker-cli containerd ufw firewalld wireguard-tools tcpdump".split(" "),
   // What apt would install with the .deb, which the guest cannot download.
   ..."libatomic1 ca-certificates iproute2 iptables conntrack containernetworking-plugins busybox-static".split(" "),
+  ..."restic xfsprogs bubblewrap rsync".split(" "),
 ];
 
 /** Without these it boots sooner. */

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { resticVersionMin } from "@triarch/machine";
 import type { Architecture } from "./stage.ts";
 
 export interface PackRequest {
@@ -41,6 +42,8 @@ function packDeb({ prefix, work, outDir, version, architecture, isCompressed = t
   mkdirSync(join(work, "DEBIAN"));
   run("cp", "-al", prefix, join(work, "usr"));
   renameSync(join(work, "usr/share/zsh/site-functions"), join(work, "usr/share/zsh/vendor-completions"));
+  // The programs for volumes are only recommended, here and in the .rpm: Ubuntu 22.04 has an older restic, Red Hat has it
+  // in EPEL, and `dpkg -i` must still upgrade a host that lacks them. tar, findutils, gzip and util-linux are essential.
   const control = `Package: triarch
 Version: ${packageVersion(version)}
 Architecture: ${debianArchitecture}
@@ -49,7 +52,7 @@ Section: admin
 Priority: optional
 Installed-Size: ${Number.parseInt(run("du", "-sk", prefix))}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, libatomic1, ca-certificates, iproute2, iptables, conntrack
-Recommends: docker.io | docker-ce | moby-engine | containerd | containerd.io | cri-o, containernetworking-plugins, busybox-static, kmod
+Recommends: docker.io | docker-ce | moby-engine | containerd | containerd.io | cri-o, containernetworking-plugins, busybox-static, kmod, restic (>= ${resticVersionMin}), xfsprogs, bubblewrap, rsync, mount
 Description: ${summary}
  ${description}
 `;
@@ -84,7 +87,7 @@ Summary: ${summary}
 License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++, libgcc, libatomic, ca-certificates, iproute, iptables, conntrack-tools, tar
-Recommends: containernetworking-plugins, busybox, kmod
+Recommends: containernetworking-plugins, busybox, kmod, restic >= ${resticVersionMin}, xfsprogs, bubblewrap, rsync, findutils, gzip, util-linux
 
 %description
 ${description}

@@ -12,6 +12,7 @@ import {
   runCommand,
   startDockerEngine,
   testPackages,
+  volumePackages,
   workerPackages,
 } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
@@ -27,7 +28,6 @@ const largePackages: Readonly<Record<string, Requirement>> = {
   chromium: "browser",
   prometheus: "prometheus",
   mmdebstrap: "lab",
-  rsync: "lab",
 };
 
 export interface MachineSetup {
@@ -58,7 +58,7 @@ export async function setUpMachine(
   await attempt("system packages", async () => {
     if (!requires.has("packages")) return undefined;
     const wanted = testPackages.filter(({ name }) => requires.has(largePackages[name] ?? "packages"));
-    const missing = await missingPackages([...workerPackages, ...wanted]);
+    const missing = await missingPackages([...workerPackages, ...volumePackages, ...wanted]);
     if (missing.length === 0) return undefined;
     const names = missing.map((systemPackage) => systemPackage.name).join(" ");
     if (!options.systemPackages) return `not installed (--no-system-packages): ${names}`;

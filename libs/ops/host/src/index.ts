@@ -2,6 +2,7 @@ export { discoverCa } from "./join/join-client.ts";
 export { parseCredentials, parseCsrs, parseJoinRequest } from "./join/requests.ts";
 export { checkAccidentalMove } from "./migrations/accidental-move.ts";
 export { advisory, check, requirePassed, type Check } from "./checks/check.ts";
+export { checkVolumeSupport } from "./checks/volume-checks.ts";
 export { checkModules, checkPorts, checkSystem } from "./checks/checks.ts";
 export { withDetectedRuntime } from "./checks/cri-checks.ts";
 export { checkDiskLatency, checkSurroundings } from "./checks/environment-checks.ts";

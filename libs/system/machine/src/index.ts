@@ -24,7 +24,10 @@ export {
   installCommand,
   installPackages,
   missingPackages,
+  resticPackage,
+  resticVersionMin,
   testPackages,
+  volumePackages,
   wireGuardPackage,
   workerPackages,
 } from "./system-packages.ts";

@@ -19,6 +19,12 @@ function isOnPath(name: string): Promise<boolean> {
   return hasCommand(name, { platform: systemPlatform });
 }
 
+/** BusyBox has programs of the same names, without the options that triarch uses. */
+async function isGnuProgram(name: string): Promise<boolean> {
+  if (!(await isOnPath(name))) return false;
+  return (await tryCommand(name, ["--version"], { platform: systemPlatform })).stdout.includes("GNU");
+}
+
 /** The packages that workers with real containers need. */
 export const workerPackages: readonly SystemPackage[] = [
   {
@@ -50,6 +56,29 @@ export const workerPackages: readonly SystemPackage[] = [
   },
 ];
 
+/** The oldest release that reads and writes repositories of version 2. */
+export const resticVersionMin = "0.14";
+
+/** Nodes save and restore volumes with it, and servers create and prune the repositories. */
+export const resticPackage: SystemPackage = {
+  name: "restic",
+  purpose: "volume backups",
+  present: () => isOnPath("restic"),
+};
+
+/** What a node needs for the points, backups and restores of volumes. Its pods run without them. */
+export const volumePackages: readonly SystemPackage[] = [
+  resticPackage,
+  { name: "xfsprogs", purpose: "the pool of volumes", present: () => isOnPath("mkfs.xfs") },
+  { name: "bubblewrap", purpose: "confined work on volumes", present: () => isOnPath("bwrap") },
+  { name: "rsync", purpose: "points of volumes", present: () => isOnPath("rsync") },
+  { name: "tar", purpose: "restores of volumes", present: () => isGnuProgram("tar") },
+  { name: "findutils", purpose: "points of volumes", present: () => isGnuProgram("find") },
+  { name: "gzip", purpose: "points of volumes", present: () => isOnPath("gzip") },
+  { name: "util-linux", purpose: "the pool of volumes", present: () => isOnPath("findmnt") },
+  { name: "mount", purpose: "loop devices", rpmName: "util-linux", present: () => isOnPath("losetup") },
+];
+
 /** What `--pod-routing wireguard` needs beside the kernel's module. */
 export const wireGuardPackage: SystemPackage = {
   name: "wireguard-tools",
@@ -76,8 +105,6 @@ export const testPackages: readonly SystemPackage[] = [
   wireGuardPackage,
   { name: "wireguard-go", purpose: "WireGuard without the module", present: () => isOnPath("wireguard-go") },
   { name: "tcpdump", purpose: "captures between hosts", present: () => isOnPath("tcpdump") },
-  { name: "rsync", purpose: "the lab's disk images", present: () => isOnPath("rsync") },
-  { name: "xfsprogs", purpose: "volumes on XFS", present: () => isOnPath("mkfs.xfs") },
   { name: "btrfs-progs", purpose: "volumes on btrfs", present: () => isOnPath("mkfs.btrfs") },
   { name: "bzip2", purpose: "image archives", present: () => isOnPath("bzip2") },
   { name: "lz4", purpose: "image archives", present: () => isOnPath("lz4") },
@@ -96,8 +123,9 @@ export async function missingPackages(wanted: readonly SystemPackage[]): Promise
 export async function installCommand(wanted: readonly SystemPackage[], isInstalled = isOnPath): Promise<string> {
   if ((await isInstalled("apt-get")) || !(await isInstalled("dnf")))
     return `apt-get install ${wanted.map(({ name }) => name).join(" ")}`;
-  const command = `dnf install ${wanted.map(({ name, rpmName = name }) => rpmName).join(" ")}`;
-  if (!wanted.some(({ name }) => name === "containernetworking-plugins")) return command;
+  const command = `dnf install ${[...new Set(wanted.map(({ name, rpmName = name }) => rpmName))].join(" ")}`;
+  if (!wanted.some(({ name }) => name === "containernetworking-plugins"))
+    return wanted.some(({ name }) => name === "restic") ? `${command}  # restic is in EPEL` : command;
   return `${command}  # release 10 has no containernetworking-plugins: unpack a release of github.com/containernetworking/plugins into /opt/cni/bin`;
 }
 

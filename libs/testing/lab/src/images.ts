@@ -27,6 +27,10 @@ export const hostPackages = [
   "containernetworking-plugins",
   "busybox-static",
   "kmod",
+  "restic",
+  "xfsprogs",
+  "bubblewrap",
+  "rsync",
 ];
 
 const runtimeScripts: Readonly<Record<Runtime, string>> = {

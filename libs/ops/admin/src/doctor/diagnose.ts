@@ -11,6 +11,7 @@ import {
   checkProxy,
   checkSurroundings,
   checkSystem,
+  checkVolumeSupport,
   isProxy,
   outlineOf,
   probePods,
@@ -90,6 +91,7 @@ async function checkMachine(
   return [
     ...(await checkSystem(host, root, { platform })),
     ...disk,
+    ...(await checkVolumeSupport(platform, host)),
     ...(await checkSurroundings(host, { platform, isNew, probed })),
   ];
 }
@@ -125,9 +127,8 @@ async function checkInstalled(platform: Platform, directory: SupervisedDirectory
     checks.push(...(await checkProxy(platform, directory.paths, proxy)).map(advisory));
   if (directory.kind === "local") {
     const settings = { ...topology.settings, runtime: topology.runtime };
-    checks.push(
-      ...(await checkSystem({ role: "agent", name: "local", address: "127.0.0.1", settings }, root, { platform })),
-    );
+    const host = { role: "agent", name: "local", address: "127.0.0.1", settings } as const;
+    checks.push(...(await checkSystem(host, root, { platform })), ...(await checkVolumeSupport(platform, host)));
     return { checks };
   }
   const ports = processes === undefined ? await checkPorts(directory.spec, { platform }) : [];

@@ -13,6 +13,7 @@ import {
   importLocalImages,
   startContainerd,
   startDockerEngine,
+  volumePackages,
   workerPackages,
   type SystemPackage,
 } from "@triarch/machine";
@@ -65,6 +66,7 @@ export async function prepareMachine(
       () => list,
     );
   }
+  await installVolumePackages(platform, options, progress);
   if (runtime === "cri") return runtime;
   await progress.step(
     "Docker Engine",
@@ -82,6 +84,24 @@ export async function prepareMachine(
     (built) => `${localImage}${built ? ", built from the machine's busybox" : ""}`,
   );
   return "docker";
+}
+
+/** Pods run without them, so a failure is only a note. */
+async function installVolumePackages(platform: Platform, options: MachineOptions, progress: Progress): Promise<void> {
+  const missing = await missingPackages(volumePackages);
+  if (missing.length === 0) return;
+  const names = missing.map(({ name }) => name).join(", ");
+  if (options.systemPackages && (await hasCommand("apt-get", { platform }))) {
+    const installation = progress.step(
+      "Installing packages for volumes",
+      () => installPackages(missing),
+      () => names,
+    );
+    if ((await Promise.allSettled([installation]))[0].status === "fulfilled") return;
+  }
+  progress.note(
+    `${names} not installed, so volumes may get no points or backups. Install with: ${await installCommand(missing)}`,
+  );
 }
 
 /** Starts each worker's containerd in its network namespace, which must exist. */
