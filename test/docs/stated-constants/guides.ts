@@ -5,6 +5,10 @@ import { secondMs, states, type Statements } from "../statements.ts";
 const schedule = constantsOf("libs/ops/backups/src/policy/schedule.ts");
 const archive = constantsOf("libs/ops/backups/src/controller/backup-store.ts");
 const backupDirectory = constantsOf("libs/ops/backups/src/storage/backup-directory.ts");
+const volumeCallers = constantsOf("libs/ops/backups/src/volumes/callers.ts");
+const volumeGateway = constantsOf("libs/ops/backups/src/volumes/gateway-process.ts");
+const volumeDirectory = constantsOf("libs/ops/backups/src/volumes/gateway/directory-objects.ts");
+const resticProtocol = constantsOf("libs/ops/backups/src/volumes/gateway/restic-protocol.ts");
 const manifestDirectory = constantsOf("libs/control/apiserver/src/manifests/manifest-directory.ts");
 const manifest = constantsOf("libs/control/apiserver/src/manifests/parse-manifest.ts");
 const drill = constantsOf("libs/ops/cluster-api/src/objects/drill-object.ts");
@@ -37,6 +41,10 @@ export const guides: Statements = {
   ],
   "guides/node-failover.md": [states`and at least ${fencing.number("leaseMsMin")}`],
   "reference/backups.md": [
+    states`serves ${volumeCallers.number("callerRequestsMax")} requests of one caller at once, and ${volumeCallers.number("requestsMax")} in all`,
+    states`exits after ${volumeGateway.number("idleMsMax")} without one`,
+    states`files of volumes with less than ${volumeDirectory.number("freeBytesMin")} free`,
+    states`not been renewed for ${resticProtocol.number("lockMsMax")} is ignored`,
     states`the virtual IP, for ${original.number("probeTimeoutMs")} and without`,
     states`if it has none ${original.number("electionMsMax")} later`,
     states`up to ${archive.number("backlogBytesMax")} of changes wait`,

@@ -10,7 +10,8 @@ export type Grant =
   { readonly right: "append"; readonly volume: PersistentVolume } | { readonly right: "read"; readonly volume?: never };
 
 /** A run of restic has five connections, and one for its lock. Each request holds about 2 MiB. Further ones get 429. */
-export const requestsMax = { perCaller: 24, total: 64 };
+const callerRequestsMax = 24;
+const requestsMax = 64;
 /** Beyond this, the oldest is forgotten. */
 const hintsMax = 256;
 
@@ -36,7 +37,7 @@ export class Callers {
   /** @returns what ends the request. @throws StatusError 429 */
   enter({ userName }: VolumeRequest): () => void {
     const count = this.#counts.get(userName) ?? 0;
-    if (count >= requestsMax.perCaller || this.#total >= requestsMax.total)
+    if (count >= callerRequestsMax || this.#total >= requestsMax)
       throw new StatusError(tooManyRequests("too many transfers of volumes are in flight; retry later"));
     this.#counts.set(userName, count + 1);
     this.#total += 1;

@@ -58,8 +58,9 @@ export class VolumeRoutes {
   async #serve(request: VolumeRequest, route: Route, grant: Grant): Promise<VolumeResponse> {
     if (route.kind === "restic") return this.#restic(request, route, grant);
     if (request.method !== (route.kind === "claim" ? "GET" : "POST")) throw new StatusError(methodNotAllowed());
-    const signal = AbortSignal.any([request.signal, this.#parts.platform.timers.timeout(requestMsMax)]);
-    const body = route.kind === "claim" ? {} : await readJson(request.body, signal);
+    // The gateway's work does not end with the client, so neither does the request's place among the caller's.
+    const signal = this.#parts.platform.timers.timeout(requestMsMax);
+    const body = route.kind === "claim" ? {} : await readJson(request.body, AbortSignal.any([request.signal, signal]));
     const isWrite = route.kind === "copies" || body["purpose"] === "save";
     if (isWrite && grant.right !== "append") throw rejection(403, "only the node that holds a volume can save it");
     request.onAuthorized();

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, rm, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { systemPlatform as platform } from "@triarch/platform";
+import { systemPlatform as platform, type Platform } from "@triarch/platform";
 import { Gateway } from "../../src/volumes/gateway/gateway.ts";
 import { dayMs } from "../../src/volumes/retention.ts";
 
@@ -102,4 +102,21 @@ t.test("a directory is not used without its mount", async (t) => {
   ] as const)
     await t.rejects(gateway.create({ place: { ...place, ...rule }, repository, keys, prepared }), message);
   t.same(await readdir(place.destination.path), []);
+});
+
+t.test("a share that hangs fails the call, and a source serves a restore meanwhile", async (t) => {
+  const { own } = await created(t);
+  const stat = (path: string) => (path === "/hung" ? new Promise(() => undefined) : platform.files.stat(path));
+  const after = (delayMs: number, run: () => void) => platform.timers.after(delayMs / 30, run);
+  const hanging = { ...platform, files: { ...platform.files, stat }, timers: { ...platform.timers, after } };
+  const open = (skipsFailures: boolean, name = repository) => {
+    const places = { own: placeAt("/hung"), sources: [own.place], skipsFailures };
+    const order = { ...places, repository: name, keys, maySeal: false };
+    return new Gateway(hanging as Platform, new AbortController().signal).open(order);
+  };
+  await Promise.all([
+    t.rejects(open(false), /does not respond/),
+    t.resolveMatch(open(true), { found: { isOwn: false }, ownCopies: undefined }),
+    t.rejects(open(true, "shop/db/other"), /does not respond/, "it is not taken for absent"),
+  ]);
 });

@@ -27,7 +27,7 @@ export class Gateway implements GatewayCalls {
   readonly #stopping: AbortSignal;
   readonly #destinations: Destinations;
   readonly #located = new Map<string, { readonly place: Place; readonly isOwn: boolean; readonly untilMs: number }>();
-  /** `restic init` needs 60 MB, so they take turns. The API thread bounds how many wait. */
+  /** `restic init` needs 60 MB, so they take turns. The bound on orders limits how many wait. */
   #initTurn: Promise<unknown> = Promise.resolve();
 
   /** @param stopping ends the runs of restic */

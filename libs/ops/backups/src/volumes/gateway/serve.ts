@@ -5,12 +5,14 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import type { Platform } from "@triarch/platform";
-import { orderHeader, resticPath, type GatewayCalls, type ResticOrder } from "../orders.ts";
+import { orderHeader, rejection, resticPath, type GatewayCalls, type ResticOrder } from "../orders.ts";
 import { Gateway } from "./gateway.ts";
 import { sendFailure, sendJson } from "./restic-protocol.ts";
 
 /** Linux allows 107 bytes for a socket's path, and macOS 103. */
 const temporaryPathLengthMax = 70;
+/** Those whose clients have left count too, which the API thread no longer sees. */
+const ordersMax = 128;
 /** For restic's runs to remove their caches. */
 const exitDelayMs = 250;
 
@@ -20,8 +22,14 @@ export async function serveGateway(platform: Platform): Promise<void> {
   const gateway = new Gateway(platform, stopping.signal);
   // The API thread closes the connections, so that none is closed under a request.
   const options = { requestTimeout: 0, keepAliveTimeout: 0, maxHeaderSize: 64 * 1024, highWaterMark: 256 * 1024 };
+  let orderCount = 0;
   const server = network.createHttpServer(options, (request, response) => {
-    dispatch(gateway, request, response).catch((error: unknown) => sendFailure(request, response, error));
+    if (orderCount >= ordersMax)
+      return sendFailure(request, response, rejection(503, "the destination of the backups is too slow; retry later"));
+    orderCount += 1;
+    dispatch(gateway, request, response)
+      .catch((error: unknown) => sendFailure(request, response, error))
+      .finally(() => (orderCount -= 1));
   });
   const parent = os.tmpdir().length > temporaryPathLengthMax ? "/tmp" : os.tmpdir();
   const folder = await files.mkdtemp(join(parent, "triarch-volumes-"));
