@@ -21,6 +21,16 @@ function service(name: string, count: number): WorkRequest {
   return post("/api/v1/namespaces/default/services", { metadata: { name }, spec });
 }
 
+function podSpec(count: number, field: "hostAliases" | "nameservers"): object {
+  const hostAliases = addresses(count).map((ip) => ({ ip }));
+  const listed = field === "hostAliases" ? { hostAliases } : { dnsConfig: { nameservers: addresses(count) } };
+  return { containers: [{ name: "c", image: "i" }], ...listed };
+}
+
+const templates = "/api/v1/namespaces/default/podtemplates";
+const template = (name: string, spec: object): WorkRequest =>
+  post(templates, { metadata: { name }, template: { spec } });
+
 export const addressCases: readonly WorkCase[] = [
   work("addresses: a policy on the main thread", 201, () => policy("a1", 570)),
   work("addresses: a policy on a worker", 201, () => policy("a2", 9_900)),
@@ -46,4 +56,25 @@ export const addressCases: readonly WorkCase[] = [
   work("addresses: a slice on a worker", 201, () => slice("a7", 9_500)),
   work("addresses: a Service on the main thread", 201, () => service("a8", 570)),
   work("addresses: a Service on a worker", 201, () => service("a9", 9_900)),
+  work("addresses: a template's host aliases", 201, () => template("a11", podSpec(4_900, "hostAliases"))),
+  work("addresses: a template's name servers", 422, () => template("a12", podSpec(9_900, "nameservers"))),
+  work("addresses: host aliases as YAML aliases", 201, () => {
+    const spec = `{containers: [{name: c, image: i}], hostAliases: [&a {ip: "2001:db8::1"}${", *a".repeat(900)}]}`;
+    return post(templates, `metadata: {name: a13}\ntemplate: {spec: ${spec}}`, "yaml");
+  }),
+  work("addresses: a pod's own", 422, () => [
+    post("/api/v1/namespaces/default/pods", { metadata: { name: "a14" }, spec: podSpec(0, "hostAliases") }),
+    patch("/api/v1/namespaces/default/pods/a14/status", "merge", {
+      status: { podIPs: addresses(4_900).map((ip) => ({ ip })) },
+    }),
+  ]),
+  work("addresses: an Ingress's status", 200, () => {
+    const ingresses = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
+    const spec = { defaultBackend: { service: { name: "s", port: { number: 80 } } } };
+    const status = { loadBalancer: { ingress: addresses(4_900).map((ip) => ({ ip })) } };
+    return [
+      post(ingresses, { metadata: { name: "a15" }, spec }),
+      patch(`${ingresses}/a15/status`, "merge", { status }),
+    ];
+  }),
 ];
