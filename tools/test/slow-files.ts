@@ -14,6 +14,7 @@ export const slowFiles: readonly string[] = [
   "apps/kubelet/test/{hollow-node,hung-volumes,isolated-files,node-identity,path-confinement}.test.ts",
   "apps/triarch/test/{envtest,wal-commands}.test.ts",
   "libs/control/apiserver/test/{large-objects,list-body,oversized-objects,slow-watchers,stalled-readers,work-limits}.test.ts",
+  "libs/node/volumes/test/{points,pool,restore}.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
   "libs/ops/host-files/test/check-flags.test.ts",
@@ -31,6 +32,7 @@ export const slowFiles: readonly string[] = [
 /** Of either tier. They replace their process, or measure all of its memory. */
 export const ownProcessFiles: readonly string[] = [
   "libs/network/iptables/test/rule-set.test.ts",
+  "libs/node/volumes/test/{points,pool,restore}.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
   "libs/store/etcd-server/test/ballast.test.ts",

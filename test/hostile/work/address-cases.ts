@@ -21,14 +21,14 @@ function service(name: string, count: number): WorkRequest {
   return post("/api/v1/namespaces/default/services", { metadata: { name }, spec });
 }
 
-function podSpec(count: number, field: "hostAliases" | "nameservers"): object {
+function podSpec(count: number, field: "hostAliases" | "nameservers") {
   const hostAliases = addresses(count).map((ip) => ({ ip }));
   const listed = field === "hostAliases" ? { hostAliases } : { dnsConfig: { nameservers: addresses(count) } };
   return { containers: [{ name: "c", image: "i" }], ...listed };
 }
 
 const templates = "/api/v1/namespaces/default/podtemplates";
-const template = (name: string, spec: object): WorkRequest =>
+const template = (name: string, spec: ReturnType<typeof podSpec>): WorkRequest =>
   post(templates, { metadata: { name }, template: { spec } });
 
 export const addressCases: readonly WorkCase[] = [
