@@ -127,7 +127,10 @@ t.test("a pause ends although its work hangs or its caller is killed, and holds 
   const { cgroup, kill } = disk.startPod(["sleep", "600"]);
   const freezers = { root: freezerRoot, folders: [cgroup] };
   const hang = (paused: AbortSignal) => once(paused, "abort");
-  await t.rejects(whilePaused(platform, freezers, hang, { signal, limitMs: 200 }), { failure: { code: "noPoint" } });
+  await t.rejects(
+    whilePaused(platform, freezers, hang, { signal, limitMs: 200 }),
+    /could not be captured in a pause of 0.2 s/,
+  );
   t.notOk(isFrozen(cgroup));
 
   const program = `
@@ -148,5 +151,5 @@ t.test("a pause ends although its work hangs or its caller is killed, and holds 
     t.pass(`the pod runs again after ${signalName}`);
   }
   const killed = whilePaused(platform, freezers, kill, { signal, limitMs: 600_000 });
-  await t.rejects(killed, { failure: { code: "noPoint" } }, "a paused pod can be killed, and then gives no point");
+  await t.rejects(killed, /has ended during the pause/, "a paused pod can be killed, and then gives no point");
 });

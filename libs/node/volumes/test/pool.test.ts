@@ -5,6 +5,7 @@ import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
 import { waitFor } from "@triarch/test-support";
 import { discard, shortageOf, type Home } from "../src/index.ts";
+import { expectedOfQuotas, tryQuotas } from "./support/quota-trial.ts";
 import { capturePoint, isolate, sh, signal, TestPool } from "./support/test-pool.ts";
 
 const skip = isolate(import.meta.filename);
@@ -81,26 +82,6 @@ t.test("a disk that is too small, or is no disk, gets no pool and keeps no file 
 
 t.test("a volume's size is enforced, can be raised, and leaves out its points", { skip }, async (t) => {
   const disk = await TestPool.create(t);
-  const { quotas } = disk.pool;
-  if (quotas === undefined) return void t.pass("needs a kernel with XFS quotas", { skip: true });
-  const home = await disk.addVolume("v");
-  sh(`cd "$1"; mkdir d; mkfifo pipe; ln -s /etc link; ${write("d/first", 12)}`, home.data);
-  await quotas.limit(`${home.path}/`, 20 * mebi);
-  await capturePoint([{ home, previousAtMs: undefined }], []);
-  t.match(await quotas.use(home.data), { inodesUsed: 5 });
-  t.equal(Math.round((await quotas.use(home.data)).usedBytes / mebi), 12);
-  t.match(attempt(write("second", 12), home), /No space left on device|quota exceeded/);
-  t.equal(statfsSync(home.data).blocks * statfsSync(home.data).bsize, 20 * mebi, "df shows the size");
-  await quotas.limit(home.data, 40 * mebi);
-  t.equal(attempt(write("second", 12), home), "");
-  t.equal(
-    attempt(`touch own; xfs_io -c 'chproj 0' own; ${write("own", 30)}`, home),
-    "",
-    "an owner can leave the project",
-  );
-  await quotas.claim(home.data);
-  t.equal(Math.round((await quotas.use(home.data)).usedBytes / mebi), 54, "until the files are counted again");
-  t.match(attempt(write("third", 1), home), /No space left on device|quota exceeded/);
-  await quotas.limit(home.data, undefined);
-  t.equal(attempt(write("third", 1), home), "");
+  if (disk.pool.quotas === undefined) t.pass("needs a kernel with XFS quotas", { skip: true });
+  else t.same(await tryQuotas(disk.pool, disk.root), expectedOfQuotas);
 });

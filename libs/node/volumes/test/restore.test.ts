@@ -69,7 +69,7 @@ t.test("no path leads through a link, at either end", { skip }, async (t) => {
   for (const home of homes) {
     t.same([await stage(home, source, "out/passwd"), await stage(home, source, "in/b/f")], [false, false]);
     for (const path of ["out/passwd", "in/b/f", "only-new/x"])
-      await t.rejects(new Switcher(platform, home, signal).missingPart(path), { failure: { code: "invalid" } });
+      await t.rejects(new Switcher(platform, home, signal).missingPart(path), /is a link or a file/);
   }
 });
 

@@ -1,0 +1,47 @@
+// A pool on Debian's own kernel, which has XFS quotas, through a real power cut.
+import { join } from "node:path";
+import { build } from "esbuild";
+import t from "tap";
+import { expectedOfQuotas } from "../../libs/node/volumes/test/support/quota-trial.ts";
+import { top } from "../support/cluster.ts";
+import { Guest, needsGuest, patienceMs } from "./guest.ts";
+
+const skip = await needsGuest();
+t.setTimeout(2 * patienceMs);
+
+t.test(
+  "sizes are enforced, and synced data and points survive a power cut",
+  { skip, timeout: 2 * patienceMs },
+  async (t) => {
+    const guest = await Guest.create(29_870, { hasRuntimes: false });
+    t.teardown(() => guest.destroy());
+    const outfile = join(guest.folder, "pool.mjs");
+    const entryPoints = [join(top, "libs/node/volumes/test/support/guest-pool.ts")];
+    const banner = { js: 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);' };
+    await build({
+      entryPoints,
+      outfile,
+      banner,
+      bundle: true,
+      platform: "node",
+      format: "esm",
+      external: ["*.node"],
+      logLevel: "error",
+    });
+    await guest.boot();
+    await guest.copyIn(process.execPath, "/usr/local/bin/node");
+    await guest.copyIn(outfile, "/root/pool.mjs");
+    const program = "mkdir -p /srv/volumes; node /root/pool.mjs /srv/volumes";
+    t.same(JSON.parse(await guest.run(`sync; ${program}`)), expectedOfQuotas);
+    t.equal(await guest.run("losetup -nO DIO"), "1", "its loop device uses direct I/O");
+
+    const digests = "cd /srv/volumes; md5sum limited/d/first .pool/volumes/*/points/*/data/d/first";
+    const before = await guest.run(
+      `dd if=/dev/urandom of=/srv/volumes/limited/d/first bs=8k count=9 conv=fsync,notrunc; ${digests}`,
+    );
+    await guest.cutPower();
+    await guest.boot();
+    t.match(JSON.parse(await guest.run(program)), { inodesUsed: 8 });
+    t.equal(await guest.run(digests), before);
+  },
+);
