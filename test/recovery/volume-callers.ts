@@ -9,8 +9,13 @@ import { systemPlatform as platform } from "@triarch/platform";
 import { silentLogger } from "@triarch/telemetry";
 import { Repository } from "@triarch/volumes";
 import type { TestCluster } from "../support/cluster.ts";
+import { runProgram } from "../support/command.ts";
+import { withoutSeaweed } from "./seaweed.ts";
 
-export function adminClient({ kubeconfig }: TestCluster): Promise<BalancedKubeClient> {
+const found = await runProgram("sh", ["-c", "command -v restic && command -v age && command -v bwrap"]);
+export const withoutVolumePrograms = withoutSeaweed || (found.exitCode !== 0 && "needs restic, age and bubblewrap");
+
+export function adminClient(kubeconfig: string): Promise<BalancedKubeClient> {
   const { clock, timers } = platform;
   const options = { clock, timers, rng: platform.random, logger: silentLogger, userAgent: "test" };
   return kubeClientFromFile(kubeconfig, options, { platform });
@@ -92,7 +97,11 @@ export class Caller {
 }
 
 /** @returns the name of its repository */
-export async function createVolume(cluster: TestCluster, name: string, node: string): Promise<string> {
+export async function createVolume(
+  cluster: Pick<TestCluster, "file" | "mustKubectl">,
+  name: string,
+  node: string,
+): Promise<string> {
   const annotations = {
     "pv.kubernetes.io/provisioned-by": localPath.provisioner,
     "volume.kubernetes.io/selected-node": node,

@@ -14,13 +14,11 @@ import { waitFor } from "@triarch/test-support";
 import { runProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import { kubectl, scratchCluster } from "./runbook.ts";
-import { credentials, credentialsText, seaweedClient, startSeaweed, withoutSeaweed } from "./seaweed.ts";
-import { adminClient, Caller, createVolume, recordOf } from "./volume-callers.ts";
+import { credentials, credentialsText, seaweedClient, startSeaweed } from "./seaweed.ts";
+import { adminClient, Caller, createVolume, recordOf, withoutVolumePrograms } from "./volume-callers.ts";
 
 t.setTimeout(400_000);
-const hasPrograms =
-  (await runProgram("sh", ["-c", "command -v restic && command -v age && command -v bwrap"])).exitCode === 0;
-if (withoutSeaweed || !hasPrograms) t.plan(0, withoutSeaweed || "needs restic, age and bubblewrap");
+if (withoutVolumePrograms) t.plan(0, withoutVolumePrograms);
 
 const basePort = 27_200;
 const cluster = await scratchCluster(t, basePort);
@@ -28,7 +26,7 @@ const seaweed = await startSeaweed(cluster.file("s3"));
 const s3 = seaweedClient(seaweed.endpoint);
 t.teardown(() => (s3.destroy(), seaweed[Symbol.dispose]()));
 await cluster.up();
-const client = await adminClient(cluster);
+const client = await adminClient(cluster.kubeconfig);
 t.teardown(() => client.close());
 
 const nodeOf = (name: string) => ({ name: `system:node:${name}`, group: "system:nodes" });
@@ -263,7 +261,7 @@ await t.test("a test copy reads its original's backups, and cannot write there",
   const shape = ["--masters=1", "--workers=0", "--runtime=hollow", `--base-port=${basePort + 100}`];
   await copy.mustTriarch(["snapshot", "restore", ...source, "--copy", ...shape]);
   await copy.up();
-  const copyClient = await adminClient(copy);
+  const copyClient = await adminClient(copy.kubeconfig);
   try {
     const before = await namesInBucket("prod/volumes/");
     const node = new Caller(copyClient, copy.folder, nodeOf("c"));
