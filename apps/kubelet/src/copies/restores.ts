@@ -1,7 +1,13 @@
 // Serves the requests of file-restore.ts in @triarch/apimachinery.
 import { dirname } from "node:path";
 import type { Readable } from "node:stream";
-import { fileRestoreOf, isFinalRestoreState, type FileRestore, type RestoreProgress } from "@triarch/apimachinery";
+import {
+  fileRestoreOf,
+  isFinalRestoreState,
+  repositoryOf,
+  type FileRestore,
+  type RestoreProgress,
+} from "@triarch/apimachinery";
 import { backoffDelayMs, messageOf } from "@triarch/base";
 import { discard, hasVolumeFailure, Staging, Switcher, VolumeError, type Home, type Switch } from "@triarch/volumes";
 import type { CopiesContext } from "./copies-context.ts";
@@ -155,7 +161,11 @@ export class Restores {
 
   async #newHome({ volume }: KeptVolume, { id, path, source }: FileRestore): Promise<Home> {
     const { localVolumes, roots, pools } = this.#context;
-    if (path !== undefined || source.kind === "replaced")
+    // A new claim may get a part of another volume. With a part of their own, the pods would start without the rest.
+    const isOfAnother =
+      (source.kind === "point" && source.volume !== volume.metadata?.name) ||
+      (source.kind === "backup" && source.repository !== repositoryOf(volume));
+    if ((path !== undefined && !isOfAnother) || source.kind === "replaced")
       throw new VolumeError("invalid", "the volume has no directory; restore all of it, or the path to your own disk");
     const directory = localVolumes.pathOf(volume);
     if (!(await roots.create(dirname(directory))))

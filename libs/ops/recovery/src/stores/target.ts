@@ -95,12 +95,14 @@ export function nextSteps(
 ): string {
   const spec = description?.spec;
   const flags = startCommand.includes("--config") ? "" : ` --data-dir ${dataDir}`;
+  // The example would wait for ever in a held namespace.
+  const example = isCopy && startCommand === "up" ? " --no-example" : "";
   const lines = [
     startCommand === "server"
       ? `If this machine has the unit, start it with \`systemctl start triarch-server\`.\n` +
         `On a new machine, run \`triarch service install server${flags}\` with the flags that the old server had, such as --worker.\n` +
         `Without systemd, run \`triarch server${flags}\`.`
-      : `Start it with \`triarch ${startCommand}${flags}\`.`,
+      : `Start it with \`triarch ${startCommand}${flags}${example}\`.`,
   ];
   if (spec !== undefined && "role" in spec && spec.store !== undefined && !isCopy) {
     lines.push(
