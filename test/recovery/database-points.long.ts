@@ -4,7 +4,7 @@ import t, { type Test } from "tap";
 import { messageOf } from "@triarch/base";
 import { systemPlatform as platform } from "@triarch/platform";
 import { waitFor } from "@triarch/test-support";
-import { capture, discard, hasVolumeFailure, pointFolder, whilePaused } from "@triarch/volumes";
+import { capture, discard, pointFolder, whilePaused } from "@triarch/volumes";
 import {
   checkSqlite,
   needsPostgres,
@@ -45,23 +45,21 @@ async function* takePoints(t: Test, isPaused: boolean): AsyncGenerator<string | 
   disk.startPod(postgres.client("pgbench", "-n", "-c4", "-R400", "-T7200"));
   const freezers = { root: freezerRoot, folders: pods.map(({ cgroup }) => cgroup) };
   const whileStill = (work: (signal: AbortSignal) => Promise<unknown>) =>
-    isPaused ? whilePaused(platform, freezers, work, { signal }) : work(signal).then(() => 0);
-  for (let previousAtMs: number | undefined; ;) {
-    await disk.pool.balance();
-    const taken = await capture(platform, { volumes: [{ home, previousAtMs }], whileStill, signal }).catch(
-      (error: unknown) => {
-        // Without the pause, the capture notices most changes itself.
-        if (isPaused || !hasVolumeFailure(error, "noPoint", "program")) throw error;
-      },
-    );
-    if (taken === undefined) {
-      yield "the capture was rejected";
-      continue;
-    }
+    whilePaused(platform, freezers, work, { signal });
+  let previousAtMs: number | undefined;
+  const takePoint = async (): Promise<string> => {
+    const taken = await capture(platform, { volumes: [{ home, previousAtMs }], whileStill, signal });
     if (taken.kind === "unchanged") throw new Error("the load has stopped");
     if (previousAtMs !== undefined) await discard(platform, pointFolder(home, previousAtMs), signal);
     previousAtMs = taken.atMs;
-    sh('cp -a --reflink=always "$1/data" "$2"; mount --bind "$2" "$3"', pointFolder(home, taken.atMs), scratch, copy);
+    return join(pointFolder(home, taken.atMs), "data");
+  };
+  for (;;) {
+    await disk.pool.balance();
+    // A capture without its pause notices the changes, and gives no point. So the control clones the live files.
+    const source = isPaused ? await takePoint() : home.data;
+    const clone = `cp -a --reflink=always "$1" "$2" ${isPaused ? "" : "2>/dev/null || true"}`;
+    sh(`${clone}; mount --bind "$2" "$3"`, source, scratch, copy);
     const check = async (): Promise<undefined> => {
       for (const journal of files) checkSqlite(join(copy, journal));
       await new Postgres(copy, join(disk.root, "copy-sockets")).check();
@@ -79,9 +77,9 @@ t.test(`${pointCount} points of PostgreSQL and SQLite are whole`, { skip, timeou
 });
 
 t.test("without the pause, they are not", { skip, timeout }, async (t) => {
-  const failures: (string | undefined)[] = [];
-  for await (const failure of takePoints(t, false)) if (failures.push(failure) === Math.min(20, pointCount)) break;
-  for (const [failure, all] of Map.groupBy(failures, (text) => text?.slice(0, 100)))
-    t.comment(`${all.length}: ${failure ?? "whole"}`);
-  t.ok(failures.some((failure) => failure !== undefined));
+  let count = 0;
+  for await (const failure of takePoints(t, false)) {
+    if (failure !== undefined) return void t.pass(`copy ${count + 1} is damaged: ${failure.slice(0, 200)}`);
+    if (++count === 200) return void t.fail("all copies are whole, so the checks prove nothing");
+  }
 });
