@@ -2,7 +2,7 @@ import type { ReactNode } from "react";
 import type { ForecastCell, ForecastMatrix, ForecastRow } from "@triarch/console-model";
 import { Loaded, Panel } from "../components/panel.tsx";
 import { PagedTable, Search, Table, useSelector, type Column } from "../components/table.tsx";
-import { Badge, ProblemText } from "../components/text.tsx";
+import { Badge, Message, ProblemText } from "../components/text.tsx";
 import { useTopic } from "../live/use-topic.ts";
 
 export function ForecastView(): ReactNode {
@@ -30,17 +30,29 @@ export function ForecastView(): ReactNode {
         </Loaded>
       </Panel>
       {live.value && (
-        <Panel title="Claims without a second copy">
+        <Panel title="What each loss would do to the files">
           <Table
-            label="Claims without a second copy"
-            rows={live.value.losses.filter(({ claims }) => claims.length > 0)}
+            label="Claims against machines"
+            rows={live.value.claims}
             columns={[
-              { title: "Lost with", cell: ({ title }) => title },
-              { title: "Claims", kind: "text", cell: ({ claims }) => claims.join(", ") },
+              { title: "Loss of", cell: ({ loss }) => loss },
+              { title: "Claim", cell: ({ claim }) => claim },
+              {
+                title: "Files",
+                kind: "text",
+                cell: ({ files, tone }) => (
+                  <Badge tone={tone}>
+                    <Message text={files} />
+                  </Badge>
+                ),
+              },
             ]}
-            keyOf={({ title }) => title}
-            empty="No claim is tied to a machine."
+            keyOf={({ loss, claim }) => `${loss}/${claim}`}
+            empty={selector.selection.search === "" ? "No claim is tied to a machine." : "No claim matches the search."}
           />
+          {live.value.claimsOmitted > 0 && (
+            <p className="muted">and {live.value.claimsOmitted} more, which a search finds</p>
+          )}
         </Panel>
       )}
     </div>

@@ -1,3 +1,5 @@
+import { dirname, join } from "node:path";
+import { volumePool } from "@triarch/apimachinery";
 import { cleanUpNodes, quorumRisk, reportRemovedPods, sudoKubeconfigPath, takeDown } from "@triarch/host";
 import {
   heldVolumes,
@@ -37,7 +39,10 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
   if (options.deleteData === true) {
     // Now that the kubelet has stopped, no volume can appear after the check.
     const held = options.deleteVolumes === true ? [] : await heldVolumes(paths.root, { platform });
-    if (held.length > 0) throw onlyCopyError(held, { root: paths.root, startCommand: startCommands[kind] });
+    const pools = [...new Set(held.map(({ path }) => dirname(path)))].filter((folder) =>
+      platform.files.existsSync(join(folder, volumePool.image)),
+    );
+    if (held.length > 0) throw onlyCopyError(held, { root: paths.root, startCommand: startCommands[kind], pools });
     const { workers } = topologyOf(directory);
     const outside = await Promise.all(workers.map(({ dataDir }) => linkedVolumeRoots(dataDir, { platform })));
     const kept = await progress.step(

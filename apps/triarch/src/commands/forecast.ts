@@ -3,12 +3,15 @@ import colours from "picocolors";
 import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import { readForecast } from "@triarch/admin";
 import {
+  claimText,
   driversText,
+  filesText,
   isLasting,
   lossTitle,
   outcomeText,
   summaryLine,
   watchdogText,
+  type ClaimForecast,
   type Forecast,
   type LossForecast,
 } from "@triarch/forecast";
@@ -38,6 +41,8 @@ function render(forecast: Forecast): string {
   const causes = forecast.losses.flatMap(({ workloads }) => workloads).flatMap((workload) => workload.causes);
   const remedies = new Map(causes.map(({ code, remedy }) => [code, remedy]));
   const parts = forecast.losses.map(renderLoss);
+  if (forecast.claims.length > 0)
+    parts.push([colours.bold("Loss of all machines"), ...renderClaims(forecast.claims)].join("\n"));
   if (remedies.size > 0) parts.push(renderTable(["CAUSE", "REMEDY"], [...remedies]));
   for (const note of [driversText(forecast), watchdogText(forecast)])
     if (note !== undefined) parts.push(printable(note));
@@ -63,7 +68,16 @@ function renderLoss(loss: LossForecast): string {
     ];
   });
   if (rows.length > 0) lines.push(renderTable(["NAMESPACE", "WORKLOAD", "OUTCOME", "CAUSE"], rows));
-  const copies = claims.map(({ namespace, name, size }) => `${namespace}/${name} (${size})`);
-  if (copies.length > 0) lines.push(printable(`Claims whose only copy is there: ${copies.join(", ")}`));
-  return lines.join("\n");
+  return [...lines, ...renderClaims(claims)].join("\n");
+}
+
+function renderClaims(claims: readonly ClaimForecast[]): readonly string[] {
+  const { only = [], saved = [] } = Object.groupBy(claims, ({ savedCopy, lacksKey }) =>
+    savedCopy === undefined && !lacksKey ? "only" : "saved",
+  );
+  const rows = saved.map((claim) => [claimText(claim), filesText(claim)]);
+  return [
+    ...(rows.length > 0 ? [renderTable(["CLAIM", "FILES"], rows)] : []),
+    ...(only.length > 0 ? [printable(`Claims whose only copy is there: ${only.map(claimText).join(", ")}`)] : []),
+  ];
 }

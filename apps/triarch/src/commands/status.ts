@@ -2,6 +2,7 @@ import colours from "picocolors";
 import { openCluster, readingFrom, type ClusterTarget } from "@triarch/cluster-api";
 import {
   describeRoundTrips,
+  describeVolumes,
   readForecastSummary,
   recipientsLine,
   snapshotLine,
@@ -99,6 +100,8 @@ function renderStatus(platform: Platform, status: ClusterStatus, forecast: strin
   if (status.nodes.length > 0) parts.push(nodes);
   const snapshots = status.snapshots === undefined ? undefined : snapshotLine(status.snapshots, platform.clock.nowMs());
   if (snapshots !== undefined) parts.push(`snapshots: ${printable(snapshots)}`);
+  const volumes = describeVolumes(status, platform.clock.nowMs());
+  if (volumes.length > 0) parts.push(`volumes: ${volumes.map(printable).join("\n  ")}`);
   const recipients = status.snapshots && recipientsLine(status.snapshots);
   if (recipients !== undefined) parts.push(printable(recipients));
   const risks = (status.snapshots?.risks ?? []).map(({ message, remedy }) => `${message}; ${remedy}`);

@@ -56,7 +56,17 @@ export interface DeviceState {
   readonly templates: readonly ResourceClaimTemplate[];
 }
 
+/** The destination to which the files of local-path volumes are saved. */
+export interface VolumeDestination {
+  readonly location: string;
+  readonly nowMs: number;
+  /** A key that opens it is known to be kept away from the servers. */
+  readonly opensWithoutServers: boolean;
+}
+
 export interface ClusterState {
+  /** Absent if volumes are not saved. */
+  readonly volumeDestination?: VolumeDestination | undefined;
   readonly servers: readonly Server[];
   /** Between the two servers that are farthest apart. It is 0 or absent on a LAN. */
   readonly distanceMs?: number;

@@ -12,7 +12,7 @@ import { Placer, type Fates } from "./placement.ts";
 import { afterQuotas } from "./quotas.ts";
 import { idText, type Forecast, type LossForecast, type WorkloadForecast } from "./report.ts";
 import { backendsOf } from "./services.ts";
-import { afterFileServers, fileServers, localClaims, opaqueDrivers } from "./storage.ts";
+import { afterFileServers, afterLossOf, fileServers, localClaims, opaqueDrivers } from "./storage.ts";
 import { afterAdmission, podWebhooks } from "./webhooks.ts";
 import { workloadOf } from "./workloads.ts";
 
@@ -50,7 +50,9 @@ export function forecast(
         .spread(worst, loss)
         .filter(isShown)
         .sort((left, right) => byOutcome(right, left)),
-      claims: claims.filter(({ nodes }) => nodes.some((node) => loss.machines.has(node))).map(({ claim }) => claim),
+      claims: claims
+        .filter(({ nodes }) => nodes.some((node) => loss.machines.has(node)))
+        .map(({ claim }) => afterLossOf(state, loss.machines, claim)),
     };
   });
   const shown = workloads.filter(({ id }) => isShown(id));
@@ -58,7 +60,14 @@ export function forecast(
     cluster,
     shown.flatMap(({ pods }) => pods),
   );
-  return { workloads: shown.map(({ id }) => id), losses, drivers, nodesWithoutWatchdog: nodesWithoutWatchdog(state) };
+  const allServers = new Set(state.servers.map(({ name }) => name));
+  return {
+    workloads: shown.map(({ id }) => id),
+    losses,
+    claims: claims.map(({ claim }) => afterLossOf(state, allServers, claim)),
+    drivers,
+    nodesWithoutWatchdog: nodesWithoutWatchdog(state),
+  };
 }
 
 /** A guard adds its watchdog's timeout to the time within which its pods stop. */

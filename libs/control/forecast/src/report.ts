@@ -26,13 +26,25 @@ export interface LossForecast {
   readonly keepsQuorum: boolean;
   /** Only those that lose a pod, or something that they may need. */
   readonly workloads: readonly WorkloadForecast[];
-  /** Those whose only copy is on these machines. */
-  readonly claims: readonly { readonly namespace: string; readonly name: string; readonly size: string }[];
+  /** Those whose volume is on these machines. */
+  readonly claims: readonly ClaimForecast[];
+}
+
+export interface ClaimForecast {
+  readonly namespace: string;
+  readonly name: string;
+  readonly size: string;
+  /** What remains of its files. A loss now would cost the writes of the last `ageMs`. Absent: they are lost. */
+  readonly savedCopy?: { readonly ageMs: number; readonly isPoint: boolean };
+  /** It has a saved copy, but the key for that would be lost with the servers. */
+  readonly lacksKey?: true;
 }
 
 export interface Forecast {
   readonly workloads: readonly WorkloadId[];
   readonly losses: readonly LossForecast[];
+  /** What the loss of all machines at once would do to each claim whose volume is on one. */
+  readonly claims: readonly ClaimForecast[];
   /** The CSI drivers whose volumes are taken to survive every loss. */
   readonly drivers: readonly string[];
   /** The nodes that hold a commitment of node failover, and have no watchdog to keep it if triarch cannot. */
@@ -76,6 +88,23 @@ export function outcomeText({ outcome, seconds, causes }: WorkloadForecast): str
   return texts[outcome];
 }
 
+export function claimText({ namespace, name, size }: ClaimForecast): string {
+  return `${namespace}/${name} (${size})`;
+}
+
+export function filesText({ savedCopy, lacksKey }: ClaimForecast): string {
+  if (lacksKey) return "lost: only the servers have the key of its copy; run `triarch recovery-key export FILE`";
+  if (savedCopy === undefined) return "lost";
+  const doubt = savedCopy.isPoint ? "" : "; the copy is no point, so a database may not open from it";
+  return `restorable, without the writes of the last ${ageText(savedCopy.ageMs)}${doubt}`;
+}
+
+/** Rounded up, so that it never understates a loss. */
+function ageText(ageMs: number): string {
+  const minutes = Math.max(1, Math.ceil(ageMs / 60_000));
+  return minutes <= 120 ? `${minutes} min` : `${Math.ceil(minutes / 60)} h`;
+}
+
 /** Each workload counts once, with the worst that any one machine can do to it. */
 export function summaryLine({ workloads, losses }: Forecast): string {
   const single = losses.filter(({ kind }) => kind === "machine");
@@ -92,13 +121,18 @@ export function summaryLine({ workloads, losses }: Forecast): string {
   const { lasting = [], unknown = [], moves = [] } = Object.groupBy(affected, (all) => worstOf(all) ?? "serves");
   const secondsMax = moves.flat().reduce((longest, { seconds = 0 }) => Math.max(longest, seconds), 0);
   const serving = workloads.length - lasting.length - unknown.length - moves.length;
-  const claimCount = single.flatMap(({ claims }) => claims).length;
+  const claims = single.flatMap((loss) => loss.claims);
+  const agesMs = claims.flatMap(({ savedCopy }) => savedCopy?.ageMs ?? []);
+  const claimCount = claims.length - agesMs.length;
+  const ageMsMax = agesMs.reduce((oldest, ageMs) => Math.max(oldest, ageMs), 0);
   const parts = [
     `${serving} of ${workloads.length} workloads keep serving`,
     moves.length > 0 && `${moves.length} may be down for up to ${secondsMax} s`,
     lasting.length > 0 && `${lasting.length} may stay down`,
     unknown.length > 0 && `${unknown.length} cannot be known`,
     claimCount > 0 && `${claimCount} ${claimCount === 1 ? "claim has" : "claims have"} no second copy`,
+    agesMs.length > 0 &&
+      `${agesMs.length} ${agesMs.length === 1 ? "claim" : "claims"} may lose the writes of up to ${ageText(ageMsMax)}`,
   ];
   return `if any one machine is lost, ${parts.filter(Boolean).join(", ")}`;
 }

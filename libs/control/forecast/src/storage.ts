@@ -1,17 +1,24 @@
 // Where the data of volumes is, as far as the API says: on a machine, or behind a file server that the cluster runs.
-import type { PersistentVolume, Pod, Service, Volume } from "@triarch/apimachinery";
+import {
+  localPathNode,
+  savedRecordOf,
+  type PersistentVolume,
+  type Pod,
+  type Service,
+  type Volume,
+} from "@triarch/apimachinery";
 import { claimKey, claimsOf, isOnMachine } from "@triarch/failover";
 import { nameOf } from "@triarch/reconcile";
 import { matchesNodeSelector } from "@triarch/scheduling";
 import { stuck, type Fate } from "./causes.ts";
-import { keyOf, namespaceOf, nodeOf, type IndexedState } from "./cluster-state.ts";
+import { keyOf, namespaceOf, nodeOf, type ClusterState, type IndexedState } from "./cluster-state.ts";
 import type { Loss } from "./loss.ts";
 import type { Fates } from "./placement.ts";
-import type { LossForecast } from "./report.ts";
+import type { ClaimForecast } from "./report.ts";
 import { backendsOf } from "./services.ts";
 
 interface LocalClaim {
-  readonly claim: LossForecast["claims"][number];
+  readonly claim: ClaimForecast;
   readonly nodes: readonly string[];
 }
 
@@ -24,15 +31,33 @@ interface FileServer {
   readonly backends: readonly Pod[];
 }
 
-/** The claims that have their only copy on a node. */
+/** The claims that have their volume on a node. */
 export function localClaims(cluster: IndexedState): readonly LocalClaim[] {
   return cluster.state.volumes.flatMap((volume) => {
     const { claimRef, capacity } = volume.spec ?? {};
     if (claimRef === undefined || volume.status?.phase !== "Bound") return [];
     const claim = { namespace: claimRef.namespace ?? "", name: claimRef.name ?? "", size: capacity?.["storage"] ?? "" };
     const nodes = holdersOf(cluster, volume);
-    return nodes.length === 0 ? [] : { claim, nodes };
+    return nodes.length === 0 ? [] : { claim: { ...claim, ...savedCopyOf(cluster, volume) }, nodes };
   });
+}
+
+/** The claim after the loss of these machines. The key of its copy may be lost with them. */
+export function afterLossOf(
+  { servers, volumeDestination }: ClusterState,
+  machines: ReadonlySet<string>,
+  claim: ClaimForecast,
+): ClaimForecast {
+  const keepsKey = volumeDestination?.opensWithoutServers === true || servers.some(({ name }) => !machines.has(name));
+  const { savedCopy, ...rest } = claim;
+  return savedCopy === undefined || keepsKey ? claim : { ...rest, lacksKey: true };
+}
+
+function savedCopyOf({ state }: IndexedState, volume: PersistentVolume): Pick<ClaimForecast, "savedCopy"> {
+  const [record, destination] = [savedRecordOf(volume), state.volumeDestination];
+  if (record === undefined || destination === undefined || localPathNode(volume) === undefined) return {};
+  if (record.location !== destination.location) return {};
+  return { savedCopy: { ageMs: Math.max(0, destination.nowMs - record.currentAtMs), isPoint: record.isPoint } };
 }
 
 function holdersOf(cluster: IndexedState, volume: PersistentVolume): readonly string[] {

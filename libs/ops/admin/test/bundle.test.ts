@@ -38,6 +38,7 @@ t.test("a bundle has status, logs and settings, and no credential", { timeout: 1
       pki: { "ca.key": secret(), "host.secret": hostSecret, encryption: `keys:\n- secret: ${encryptionKey}\n` },
       config: { "s1.yaml": secret() },
       store: { db: secret() },
+      kubelet: { "local-path": { ".pool.img": secret(), ".pool": { volumes: { "rows.log": secret() } } } },
       logs: { "apiserver.log": log.join("\n"), "s1-audit.log": secret(), "s1-audit.log.1": secret() },
     },
   });

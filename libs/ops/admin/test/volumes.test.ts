@@ -9,7 +9,7 @@ import {
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import type { KubeClient } from "@triarch/client";
-import { readVolumeProblems } from "../src/status/volume-problems.ts";
+import { readVolumes } from "../src/status/volume-problems.ts";
 import { planAcceptance, type AcceptanceFacts } from "../src/volumes/acceptance-plan.ts";
 
 const { stateAnnotation, acceptedAnnotation, missingLabel } = volumeDirectory;
@@ -62,15 +62,16 @@ t.test("a move is one write, and a repeated command adds none", async (t) => {
 });
 
 t.test("status prints a command for each claim, up to a limit", async (t) => {
-  const problemsOf = (items: PersistentVolume[]) =>
-    readVolumeProblems({ list: async () => ({ items }) } as unknown as KubeClient);
+  const problemsOf = async (items: PersistentVolume[]) =>
+    (await readVolumes({ list: async () => ({ items, metadata: {} }) } as unknown as KubeClient, Promise.resolve([])))
+      .problems;
   const [directory, node] = ["directory", "node"].map((part) => volumeOf({}, { [missingLabel]: part }));
   t.match(await problemsOf([directory!, node!]), [
     {
       message: /shop.data lacks its directory .a.pv on a .an earlier release/,
-      remedy: /velero.md.*accept-empty shop.data`$/,
+      remedy: /volume list shop.data.*accept-empty shop.data`$/,
     },
-    { message: /node a, which does not exist/, remedy: /velero.md.*accept-empty shop.data --node NODE`$/ },
+    { message: /node a, which does not exist/, remedy: /volume list shop.data.*accept-empty shop.data --node NODE`$/ },
   ]);
   t.match((await problemsOf(new Array<PersistentVolume>(51).fill(node!))).at(-1), { remedy: /kubectl get pv -l/ });
 });

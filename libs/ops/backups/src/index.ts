@@ -29,7 +29,13 @@ export { backupRecordsOf, type BackupRecords } from "./policy/report.ts";
 export { checkSchedule, continuousTargets, decodeSchedule, encodeSchedule } from "./policy/schedule.ts";
 export type { BackupPolicy, SnapshotSchedule } from "./policy/schedule.ts";
 export { policyOfSpec, specOfPolicy, type BackupSpec } from "./policy/spec.ts";
-export { volumeBackupsOf, volumeSourcesAfter, volumeSourcesKey, withVolumeAgreement } from "./policy/volumes.ts";
+export {
+  volumeBackupsOf,
+  volumesFolder,
+  volumeSourcesAfter,
+  volumeSourcesKey,
+  withVolumeAgreement,
+} from "./policy/volumes.ts";
 export type { VolumeBackups, VolumeDestination } from "./policy/volumes.ts";
 export { runVolumeGateway, volumeExtension } from "./volumes/volume-extension.ts";
 export { basesFor, catalogOfCluster, type RestoreTarget } from "./replay/choose-base.ts";

@@ -1,7 +1,7 @@
 // The WebSocket between the page and `triarch console`. The page subscribes to topics and starts actions. Both ends
 // come from one build, so the protocol has no version.
 import type { Action, CommandContext } from "./actions.ts";
-import type { Backups, Comparison, ObjectHistory, RestorePreview } from "./views/backups.ts";
+import type { Backups, Comparison, ObjectHistory, RestorePreview, VolumeRow } from "./views/backups.ts";
 import type { DrillRun, Drills } from "./views/drills.ts";
 import type { ForecastMatrix } from "./views/forecast.ts";
 import type { Hosts } from "./views/hosts.ts";
@@ -33,6 +33,7 @@ export interface Topics {
   drillRun: { params: None; value: DrillRun | null };
   drillReport: { params: { job: string }; value: { readonly html: string; readonly json: string } };
   backups: { params: None; value: Backups };
+  volumes: { params: Selection; value: Page<VolumeRow> };
   comparison: { params: { from: string; to: string; namespace: string }; value: Comparison };
   history: { params: { resource: string; name: string; namespace: string }; value: ObjectHistory };
   preview: { params: { point: string; namespace: string }; value: RestorePreview };

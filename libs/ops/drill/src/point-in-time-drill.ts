@@ -1,15 +1,19 @@
 // Proves the stored backup: restores it into a scratch cluster, and compares it with what the real cluster held.
+// Each node then restores the saved copies of its volumes.
 // With the recovery key, the restore takes nothing from the running cluster. Without it, it borrows the keys of Secrets.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterConnection } from "@triarch/cluster-api";
-import { readBackupState } from "@triarch/admin";
+import { readBackupState, type LocalClaim } from "@triarch/admin";
 import {
+  ageDecrypter,
   backupKeys,
   catalogOfHistory,
   encodeRecord,
   isQuietKey,
+  readIdentities,
+  volumesFolder,
   type DrillRecord,
   type SnapshotSchedule,
 } from "@triarch/backups";
@@ -30,9 +34,10 @@ import {
 } from "@triarch/recovery";
 import { comparableRevision, countDifferences } from "./backup-comparison.ts";
 import { findDrillKey } from "./drill-key.ts";
-import type { DrillCheck, DrillReport, Thresholds } from "./report.ts";
+import type { DrillCheck, DrillReport, Figures, Thresholds } from "./report.ts";
 import { passedIf, recoveryReport, recoveryTimeCheck } from "./recovery-report.ts";
 import { lostObjectsOf, objectKeys, ScratchCopy, type RunOptions } from "./scratch-copy.ts";
+import { passwordsCheck, restorableClaims, verifyVolumes } from "./volume-checks.ts";
 
 export const pointInTimeDrill = {
   name: "point-in-time-restore",
@@ -47,6 +52,8 @@ export interface PointInTimeOptions extends RunOptions {
 
 /** Archived changes are at most this far behind. */
 const lagMsMax = 2_000;
+/** After this time no volume is restored any more. A scheduled run is interrupted after an hour, and must store its result. */
+const deadlineMs = 50 * 60_000;
 const keysCheckName = "keys and revocations";
 
 /** The result is also stored in the cluster, for `triarch status` and the alerts. */
@@ -60,43 +67,57 @@ export async function runPointInTimeDrill(
     options.progress.note(`${pointInTimeDrill.name} skipped: ${detail}`);
     return recoveryReport(run, [{ name: "backup", result: "skipped", detail }]);
   };
-  const { schedule, last, continuous, history } = await readBackupState(access);
+  const { schedule, last, continuous, history, recipients = [], volumes } = await readBackupState(access);
   if (schedule === undefined || last?.goodAtMs === undefined) return skipped("needs a backup schedule with a snapshot");
   if (schedule.s3 === undefined && access.directory === undefined)
     return skipped("needs a bucket, or to run on a server");
   const stored = sourceOf(schedule, { cluster: access.clusterId, history });
   const isContinuous = (schedule.s3 === undefined ? continuous?.directory : continuous?.bucket) === true;
-  let report: DrillReport;
+  const deadline = systemPlatform.timers.timeout(deadlineMs);
+  const checks: DrillCheck[] = [];
+  const gaps: string[] = [];
+  let figures: Partial<Figures> = {};
   try {
-    await using copy = await ScratchCopy.create(access, options);
-    const key = await findDrillKey(access, schedule, { given: options.keyFile, scratchDir: copy.folder });
-    if (key.kind === "elsewhere") return skipped(key.reason);
-    const source: Source = {
-      ...stored,
-      ...(key.kind === "found" ? { keyFile: key.keyFile } : await copy.survivingKeys()),
-    };
-    const { catchUpMs, lostChanges, revisions, ageMs, objects, lostObjects, keys } = await rehearse(
-      access,
-      source,
-      copy,
-      options,
-    );
-    const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old; compared ${revisions}`;
-    const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
-    const checks: DrillCheck[] = [
-      recoveryTimeCheck(catchUpMs, thresholds),
-      { name: "data lost", result: lostMax === undefined ? "skipped" : passedIf(lostChanges <= lostMax), detail: lost },
-      { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
-    ];
-    const unproven = key.kind === "missing" ? `recovery of the Secrets is unproven: ${key.reason}` : undefined;
-    if (unproven !== undefined) checks.push({ name: keysCheckName, result: "skipped", detail: unproven });
-    else if (source.keyFile !== undefined) checks.push(keysCheck(keys));
-    const figures = { catchUpMs, lostWrites: lostChanges + lostObjects };
-    report = { ...recoveryReport(run, checks, figures), ...(unproven !== undefined && { unproven }) };
+    await using cleanup = new AsyncDisposableStack();
+    const client = cleanup.adopt(await access.connect("triarch-drill"), (opened) => opened.close());
+    const location = volumes?.location;
+    const claims = location === undefined ? [] : await restorableClaims(client, location);
+    {
+      // The scratch cluster ends before the volumes are restored, so a small machine never runs both.
+      await using copy = await ScratchCopy.create(access, options);
+      const key = await findDrillKey(access, schedule, { given: options.keyFile, scratchDir: copy.folder });
+      if (key.kind === "elsewhere") return skipped(key.reason);
+      const source: Source = {
+        ...stored,
+        ...(key.kind === "found" ? { keyFile: key.keyFile } : await copy.survivingKeys()),
+      };
+      const result = await rehearse(access, source, copy, options);
+      checks.push(...objectChecks(result, thresholds, isContinuous));
+      figures = { catchUpMs: result.catchUpMs, lostWrites: result.lostChanges + result.lostObjects };
+      if (key.kind === "missing") {
+        const detail = `recovery of the Secrets is unproven: ${key.reason}`;
+        gaps.push(detail);
+        checks.push({ name: keysCheckName, result: "skipped", detail });
+      } else if (source.keyFile !== undefined) checks.push(keysCheck(result.keys));
+      if (recipients.length > 0) checks.push(...(await checkPasswords(claims, source, options.signal)));
+    }
+    if (location !== undefined && claims.length > 0) {
+      const { progress, signal } = options;
+      const verified = await verifyVolumes(claims, {
+        platform: systemPlatform,
+        client,
+        location,
+        progress,
+        signal,
+        deadline,
+      });
+      checks.push(...verified.checks);
+      if (verified.unproven !== undefined) gaps.push(verified.unproven);
+    }
   } catch (error) {
-    const detail = messageOf(archiveFailure(stored.location, error));
-    report = recoveryReport(run, [{ name: "recovery", result: "failed", detail }]);
+    checks.push({ name: "recovery", result: "failed", detail: messageOf(archiveFailure(stored.location, error)) });
   }
+  const report = { ...recoveryReport(run, checks, figures), ...(gaps.length > 0 && { unproven: gaps.join("; ") }) };
   if (!options.signal.aborted) await storeResult(access, report);
   return report;
 }
@@ -148,6 +169,35 @@ async function rehearse(access: ClusterConnection, given: Source, copy: ScratchC
     lostObjects,
     keys: stored.recovery,
   };
+}
+
+function objectChecks(
+  { catchUpMs, lostChanges, revisions, ageMs, objects, lostObjects }: Awaited<ReturnType<typeof rehearse>>,
+  thresholds: Thresholds,
+  isContinuous: boolean,
+): readonly DrillCheck[] {
+  const lost = `${lostChanges} keys differ from the cluster's; the last stored change was ${durationText(ageMs)} old; compared ${revisions}`;
+  const lostMax = thresholds.lostWrites ?? (isContinuous ? 0 : undefined);
+  return [
+    recoveryTimeCheck(catchUpMs, thresholds),
+    { name: "data lost", result: lostMax === undefined ? "skipped" : passedIf(lostChanges <= lostMax), detail: lost },
+    { name: "objects", result: passedIf(lostObjects === 0), detail: `${lostObjects} of ${objects} lost` },
+  ];
+}
+
+/** A schedule's hexadecimal key is no key of age. It opens the keyring, from which a restore derives the passwords. */
+async function checkPasswords(
+  claims: readonly LocalClaim[],
+  source: Source,
+  signal: AbortSignal,
+): Promise<DrillCheck[]> {
+  const { keyFile, location, cluster } = source;
+  if (claims.length === 0 || keyFile === undefined) return [];
+  if ((await readIdentities(systemPlatform, keyFile).catch(() => [])).length === 0) return [];
+  const decrypt = await ageDecrypter(keyFile, { platform: systemPlatform });
+  using archive = await openArchive(location, source, { signal, platform: systemPlatform });
+  const open = async (name: string) => decrypt(await archive.folder.readSegment(`${volumesFolder}${cluster}/${name}`));
+  return [await passwordsCheck(claims, open)];
 }
 
 function keysCheck(recovery: OpenSnapshot["recovery"]): DrillCheck {

@@ -79,7 +79,7 @@ export interface DrillReport extends Figures {
   readonly acknowledgedAtMs: readonly number[];
   /** Only for `machine-loss`: for how long each workload was affected. */
   readonly outages?: readonly FaultSpan[];
-  /** Only for `point-in-time-restore` without the recovery key: what a pass does not prove, and why. */
+  /** Only for `point-in-time-restore`, if it lacked the recovery key or did not reach a volume: what a pass does not prove, and why. */
   readonly unproven?: string;
   /** Only for a plan with probes. */
   readonly probes?: readonly ProbeResult[];

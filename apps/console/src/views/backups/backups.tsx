@@ -12,6 +12,7 @@ import { Compare } from "./compare.tsx";
 import { ObjectHistory } from "./object-history.tsx";
 import { Restore } from "./restore.tsx";
 import { TimeAxis } from "./time-axis.tsx";
+import { Volumes } from "./volumes.tsx";
 
 const tabs = [
   { path: "restore", title: "Restore a namespace", Tab: Restore },
@@ -85,6 +86,7 @@ export function BackupsView(): ReactNode {
           </Panel>
         </>
       )}
+      <Volumes />
     </div>
   );
 }

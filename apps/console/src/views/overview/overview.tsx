@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import type { Overview } from "@triarch/console-model";
 import { Empty, Loaded, Panel } from "../../components/panel.tsx";
-import { Command, ProblemText } from "../../components/text.tsx";
+import { Command, Message, ProblemText } from "../../components/text.tsx";
 import { useShell } from "../../live/shell-context.ts";
 import { hrefOf } from "../../route.ts";
 import { Diagram } from "./diagram.tsx";
@@ -35,7 +35,11 @@ export function OverviewView(): ReactNode {
   );
 }
 
-function Verdict({ overview: { tone, headline, nextSteps, backups } }: { readonly overview: Overview }): ReactNode {
+function Verdict({
+  overview: { tone, headline, nextSteps, backups, volumes },
+}: {
+  readonly overview: Overview;
+}): ReactNode {
   return (
     <div className={`verdict ${tone}`}>
       <h1 aria-live="polite">{headline}</h1>
@@ -44,6 +48,16 @@ function Verdict({ overview: { tone, headline, nextSteps, backups } }: { readonl
           <a href={hrefOf("backups")}>Backups</a>: {backups}
         </p>
       )}
+      {volumes.map((line, i) => (
+        <p key={line} className="muted">
+          {i === 0 && (
+            <>
+              <a href={hrefOf("backups")}>Volumes</a>:{" "}
+            </>
+          )}
+          <Message text={line} />
+        </p>
+      ))}
       {nextSteps.map(({ when, command }) => (
         <div key={command} className="next-step">
           <p>{when}:</p>
@@ -59,7 +73,7 @@ function BackupRisks({ overview: { backupRisks } }: { readonly overview: Overvie
     <Panel title="Backup warnings">
       <ul className="problems">
         {backupRisks.map((risk) => (
-          <li key={risk.code}>
+          <li key={risk.message}>
             <ProblemText problem={risk} />
           </li>
         ))}

@@ -112,7 +112,7 @@ export function continuousWindow(report: ScheduleReport): { fromMs: number; text
   return undefined;
 }
 
-function keyText(schedule: SnapshotSchedule, leader: LeaderRecord | undefined): string {
+export function keyText(schedule: SnapshotSchedule, leader: LeaderRecord | undefined): string {
   if (cipherOf(schedule) !== undefined) return ", with the schedule's key";
   if (leader?.recoveryKey?.isExported === true) return ", with the recovery key";
   return ", with keys that only the servers have";

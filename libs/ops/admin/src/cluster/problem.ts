@@ -36,7 +36,13 @@ export interface StatusProblem {
     | "backupStale"
     | "backupGap"
     | "backupShared"
-    | "drillFailed";
+    | "drillFailed"
+    | "volumePoolUnavailable"
+    | "volumePoolFull"
+    | "volumeRestoreFailing"
+    | "volumeSaveFailed"
+    | "volumeCaptureFailed"
+    | "volumeCopyStale";
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */
   readonly remedy?: string;

@@ -1,8 +1,9 @@
 // Copies from a cluster what a forecast needs. It writes nothing.
-import { ifExists, type ClusterConnection } from "@triarch/cluster-api";
+import { ifExists, type ClusterConnection, type ClusterObject } from "@triarch/cluster-api";
 import {
   guardNamespace,
   rosterName,
+  savedRecordOf,
   type ConfigMap,
   type DeviceTaintRule,
   type Job,
@@ -14,6 +15,7 @@ import {
   type StatefulSet,
   type ValidatingWebhookConfiguration,
 } from "@triarch/apimachinery";
+import { cipherOf } from "@triarch/backups";
 import { resourceRefs, type KubeClient, type KubeObject, type ListOptions, type ResourceRef } from "@triarch/client";
 import { guardLabel, guardRecordOf, rosterOf } from "@triarch/failover";
 import { configMapsOf, forecast, summaryLine, type ClusterState, type Forecast, type Owner } from "@triarch/forecast";
@@ -21,6 +23,8 @@ import { nodeFailoverMs } from "@triarch/host-files";
 import { settingList, type Settings } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { readClusterObject, readHosts } from "../cluster/objects.ts";
+import { deploymentOf } from "../deployment/deployment.ts";
+import { readBackupState } from "../snapshots/schedule.ts";
 import { queryMembers } from "../status/members.ts";
 import { longestDistanceMs } from "../status/round-trips.ts";
 
@@ -141,8 +145,11 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     },
   );
   const settings = clusterObject?.status?.rollout?.settled ?? cluster.settings;
+  const hasCopies = plain.volumes.some((volume) => savedRecordOf(volume) !== undefined);
+  const { isEtcdClosed, ...servers } = members;
   return {
-    ...members,
+    volumeDestination: hasCopies ? await readVolumeDestination(cluster, clusterObject, isEtcdClosed) : undefined,
+    ...servers,
     ...failover,
     ...workloads,
     ...plain,
@@ -154,6 +161,23 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     boundAccounts: bindings.flat().flatMap(boundAccountsOf),
     webhooks: configurations.flat().flatMap(({ webhooks = [] }) => webhooks),
   };
+}
+
+/** Without the etcd ports, the Cluster object names the destination, but does not say who has its key. */
+async function readVolumeDestination(
+  cluster: ClusterConnection,
+  object: ClusterObject | undefined,
+  isEtcdClosed: boolean,
+): Promise<ClusterState["volumeDestination"]> {
+  const { volumes, schedule, leader } = isEtcdClosed
+    ? { volumes: object?.status?.backup?.volumes, schedule: undefined, leader: undefined }
+    : await readBackupState(cluster);
+  if (volumes?.location === undefined) return undefined;
+  const opensWithoutServers =
+    !deploymentOf(cluster).preparesForLoss ||
+    leader?.recoveryKey?.isExported === true ||
+    (schedule !== undefined && cipherOf(schedule) !== undefined);
+  return { location: volumes.location, nowMs: cluster.platform.clock.nowMs(), opensWithoutServers };
 }
 
 /** The roster is read after the commitments, so that it has the generations which they name. */
@@ -198,7 +222,7 @@ async function readConfigTexts(
 async function readServers(
   { platform, servers, etcdTls }: ClusterConnection,
   client: KubeClient,
-): Promise<Pick<ClusterState, "servers" | "distanceMs">> {
+): Promise<Pick<ClusterState, "servers" | "distanceMs"> & { readonly isEtcdClosed: boolean }> {
   const [members, hosts] = await Promise.all([queryMembers(platform, servers, etcdTls), readHosts(client)]);
   const isClosed = members.every(({ role }) => role === "unreachable");
   const states = members.map(({ name, role }) => {
@@ -206,7 +230,7 @@ async function readServers(
     const isVoter = (role === "unreachable" ? host?.memberRole : role) !== "learner";
     return { name, zone: host?.zone ?? "", isVoter, isUp: isClosed ? host?.state === "Ready" : role !== "unreachable" };
   });
-  return { servers: states, distanceMs: longestDistanceMs(members) };
+  return { servers: states, distanceMs: longestDistanceMs(members), isEtcdClosed: isClosed };
 }
 
 function opaqueSettingOf(settings: Settings): string | undefined {

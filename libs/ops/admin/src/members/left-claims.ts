@@ -1,5 +1,5 @@
 // Names the claims whose data stays on a host that was removed.
-import type { PersistentVolume, PersistentVolumeClaim } from "@triarch/apimachinery";
+import { savedRecordOf, type PersistentVolume, type PersistentVolumeClaim } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { localClaims } from "@triarch/plans";
 
@@ -11,8 +11,17 @@ export async function leftClaimsNote(client: Pick<KubeClient, "list">, name: str
   const held = localClaims(new Set([name]), volumes.items, claims.items).get(name);
   if (held === undefined) return undefined;
   const more = held.length > claimsNamedMax ? ` and ${held.length - claimsNamedMax} more` : "";
+  const saved = volumes.items.flatMap((volume) => {
+    const [claim, record] = [
+      `${volume.spec?.claimRef?.namespace}/${volume.spec?.claimRef?.name}`,
+      savedRecordOf(volume),
+    ];
+    const isNamed = volume.status?.phase === "Bound" && held.slice(0, claimsNamedMax).includes(claim);
+    return record === undefined || !isNamed ? [] : `${claim} as of ${new Date(record.currentAtMs).toISOString()}`;
+  });
+  const copies = saved.length === 0 ? "" : `; \`triarch volume restore CLAIM\` brings back ${saved.join(", ")}`;
   return (
-    `${name} keeps the only copy of ${held.slice(0, claimsNamedMax).join(", ")}${more}; ` +
-    "their pods wait until it rejoins, or until you move the files (docs/guides/storage.md#a-volume-is-missing)"
+    `${name} keeps the only ${saved.length === 0 ? "" : "current "}copy of ${held.slice(0, claimsNamedMax).join(", ")}${more}; ` +
+    `their pods wait until it rejoins, or until you move the files (docs/guides/storage.md#a-volume-is-missing)${copies}`
   );
 }

@@ -27,7 +27,8 @@ import { awaitedMachineProblems, holdersOf } from "./awaited-machines.ts";
 import { readServedRelease, type ServedReleaseReport } from "./served-release.ts";
 import { fillingClaimsOf } from "./filling-claims.ts";
 import { readKeptMachines } from "./kept-machines.ts";
-import { readVolumeProblems } from "./volume-problems.ts";
+import type { ClaimListing } from "./volume-coverage.ts";
+import { readVolumes } from "./volume-problems.ts";
 
 /** A join requires the clocks to agree this well. */
 const clockSkewMaxMs = 60_000;
@@ -75,21 +76,25 @@ export interface ApiStatus {
   readonly manifests?: readonly { readonly server: string; readonly problems: readonly string[] }[];
   /** Absent on an agent. */
   readonly volumeProblems?: readonly StatusProblem[];
+  /** Absent on an agent, and if the volumes cannot be read. */
+  readonly claimListing?: ClaimListing | undefined;
   readonly release?: ServedReleaseReport | undefined;
 }
 
 export async function readApiStatus(platform: Platform, client: KubeClient): Promise<ApiStatus> {
-  const [status, hosts, cluster, manifests, volumeProblems, keptMachines, release] = await Promise.all([
-    readLeasesAndNodes(platform, client),
+  const nodes = listNodes(client);
+  const [status, hosts, cluster, manifests, volumes, keptMachines, release] = await Promise.all([
+    readLeasesAndNodes(platform, client, nodes),
     readHosts(client),
     readClusterObject(client),
     // Secrets may be undecryptable, which must not hide the nodes.
     readManifestReports(client).catch((error: unknown) => [
       { server: "any server", problems: [`cannot read the reports: ${messageOf(error)}`] },
     ]),
-    readVolumeProblems(client).catch((error: unknown): StatusProblem[] => [
-      { code: "readFailed", message: `cannot read the PersistentVolumes: ${messageOf(error)}` },
-    ]),
+    readVolumes(client, nodes).catch((error: unknown) => ({
+      listing: undefined,
+      problems: [{ code: "readFailed" as const, message: `cannot read the PersistentVolumes: ${messageOf(error)}` }],
+    })),
     readKeptMachines(client).catch((error: unknown): StatusProblem[] => [
       { code: "readFailed", message: `cannot read the NodePools: ${messageOf(error)}` },
     ]),
@@ -110,7 +115,8 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
     rollout,
     droppedRotation: droppedRotation(cluster),
     manifests,
-    volumeProblems: [...volumeProblems, ...keptMachines],
+    volumeProblems: [...volumes.problems, ...keptMachines],
+    claimListing: volumes.listing,
     release,
   };
 }
@@ -141,13 +147,18 @@ export async function componentsAndNodes(
   client: KubeClient,
   { platform }: WithPlatform,
 ): Promise<Pick<ApiStatus, "components" | "nodes">> {
-  const { components, nodes } = await readLeasesAndNodes(platform, client);
+  const { components, nodes } = await readLeasesAndNodes(platform, client, listNodes(client));
   return { components, nodes };
+}
+
+async function listNodes(client: KubeClient): Promise<readonly Node[]> {
+  return (await client.list<Node>(resourceRefs.nodes)).items;
 }
 
 async function readLeasesAndNodes(
   platform: Platform,
   client: KubeClient,
+  listing: Promise<readonly Node[]>,
 ): Promise<Pick<ApiStatus, "components" | "nodes" | "guards" | "holderProblems">> {
   const leasesIn = async (namespace: string) =>
     new Map(
@@ -159,14 +170,14 @@ async function readLeasesAndNodes(
   const [leases, nodeLeases, nodes] = await Promise.all([
     leasesIn("kube-system"),
     leasesIn("kube-node-lease"),
-    client.list<Node>(resourceRefs.nodes),
+    listing,
   ]);
   return {
     components: ["kube-scheduler", "kube-controller-manager"].map((name) => {
       const spec = leases.get(name)?.spec;
       return { name, holder: spec?.holderIdentity ?? "", renewedAt: spec?.renewTime ?? "" };
     }),
-    nodes: nodes.items.map((node) => ({
+    nodes: nodes.map((node) => ({
       ...nodeStatus(platform, node, nodeLeases.get(node.metadata?.name)),
       ...failoverOf(node, leases.get(guardLeaseName(node.metadata?.name ?? ""))),
     })),
@@ -174,7 +185,7 @@ async function readLeasesAndNodes(
       .flatMap((lease) => guardRecordOf(lease) ?? [])
       .filter(({ run, verdict }) => run !== undefined && verdict === undefined),
     holderProblems: awaitedMachineProblems(
-      holdersOf({ leases: leases.values(), nodes: nodes.items, nodeLeases }, platform.clock.nowMs()),
+      holdersOf({ leases: leases.values(), nodes, nodeLeases }, platform.clock.nowMs()),
     ),
   };
 }

@@ -38,8 +38,9 @@ import { pressureWarnings } from "./pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { longestDistanceMs, roundTripsOf, timingWarnings, type RoundTrip } from "./round-trips.ts";
 import { runbookSections } from "./runbook.ts";
-import { scheduleReportOf, type ScheduleReport } from "../backup-state/snapshots.ts";
+import { keyText, scheduleReportOf, type ScheduleReport } from "../backup-state/snapshots.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
+import { volumeCoverageOf, volumeLines, type VolumeCoverage } from "./volume-coverage.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
@@ -60,6 +61,8 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
   readonly processes: readonly Pick<ProcessStatus, "name" | "pid" | "state" | "restarts">[];
   /** Undefined: no member responded. */
   readonly snapshots: ScheduleReport | undefined;
+  /** Absent on an agent, and if the volumes or the backup policy could not be read. */
+  readonly volumes?: VolumeCoverage | undefined;
   /** What is wrong, with the remedy: as lines, and in the same order with codes and sections of the manual. */
   readonly problems: readonly string[];
   readonly problemDetails: readonly (StatusProblem & { readonly runbook: string })[];
@@ -131,6 +134,15 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
   });
 }
 
+/** What the text of `status` says about the claims' files. */
+export function describeVolumes(
+  { volumes, snapshots }: Pick<ClusterStatus, "volumes" | "snapshots">,
+  nowMs: number,
+): readonly string[] {
+  const key = snapshots?.schedule === undefined ? "" : keyText(snapshots.schedule, snapshots.leader);
+  return volumes === undefined ? [] : volumeLines(volumes, key, nowMs);
+}
+
 async function agentStatus(platform: Platform, directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
   const { spec, paths } = directory;
   const failedReads: string[] = [];
@@ -168,7 +180,13 @@ function summarize(
   const { nodes = [], guards = [] } = facts.api ?? {};
   const voters = facts.members.filter(({ role }) => role !== "learner").map(({ name }) => name);
   const criticalServers = toleratedFailures(facts) === 0 ? voters : [];
+  const listing = facts.api?.claimListing;
+  const volumes =
+    listing &&
+    snapshots &&
+    volumeCoverageOf(listing, snapshots.volumes, { nowMs: facts.nowMs, isHollow: runtime === "hollow" });
   const warnings = [
+    ...(volumes?.warnings ?? []).map(({ message, remedy }) => `${message}; ${remedy}`),
     ...networkWarnings(facts),
     ...timingWarnings(facts.members),
     ...releaseWarnings(facts.api?.release),
@@ -194,6 +212,7 @@ function summarize(
       restarts,
     })),
     snapshots,
+    volumes,
     problems: problems.map(problemLine),
     problemDetails: problems.map((problem) => ({ ...problem, runbook: runbookSections[problem.code] })),
     ...(warnings.length > 0 && { warnings }),

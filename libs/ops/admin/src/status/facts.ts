@@ -26,6 +26,7 @@ export interface StatusFacts {
         | "droppedRotation"
         | "manifests"
         | "volumeProblems"
+        | "claimListing"
         | "holderProblems"
       >
     | undefined;

@@ -2,6 +2,7 @@
 import { failuresTolerated } from "@triarch/plans";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
+import { copyProblems } from "./copy-problems.ts";
 import type { StatusFacts } from "./facts.ts";
 import { failoverProblems } from "./failover-problems.ts";
 import {
@@ -42,6 +43,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),
     ...backupProblems(facts),
+    ...copyProblems(facts.api?.claimListing?.claims ?? [], facts.backups?.volumes?.location, facts.nowMs),
   ];
 }
 

@@ -40,4 +40,10 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   backupShared: "docs/guides/disk-images.md#abandon-a-rebuild",
   backupGap: `${troubleshooting}#backups-fail`,
   drillFailed: `${troubleshooting}#backups-fail`,
+  volumePoolUnavailable: `${troubleshooting}#a-pool-of-volumes-fails`,
+  volumePoolFull: `${troubleshooting}#a-pool-of-volumes-fails`,
+  volumeRestoreFailing: `${troubleshooting}#volume-backups-fail`,
+  volumeSaveFailed: `${troubleshooting}#volume-backups-fail`,
+  volumeCaptureFailed: `${troubleshooting}#volume-backups-fail`,
+  volumeCopyStale: `${troubleshooting}#volume-backups-fail`,
 };

@@ -1,42 +1,71 @@
-// The claims whose pods wait for data that is missing. The provisioner labels their volumes, so the cost of this read does
-// not depend on what tenants create or nodes report.
+// Reads the claims for `status`, and names those whose pods wait for data that is missing. The provisioner labels their
+// volumes, so they are found however many others tenants create.
 import {
   acceptEmptyCommand,
   directoryStateOf,
   localPathNode,
+  restoreFilesCommand,
   volumeDirectory,
+  type Node,
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import type { StatusProblem } from "../cluster/problem.ts";
+import { claimFactsOf } from "../volumes/claim-facts.ts";
+import { restoreText, type ClaimListing } from "./volume-coverage.ts";
 
 const volumesListedMax = 50;
-const restoreRemedy = "restore a backup of its files (docs/guides/velero.md)";
+/** `status` must stay quick. It says so if there are more. */
+const volumesReadMax = 2_000;
 
-export async function readVolumeProblems(client: Pick<KubeClient, "list">): Promise<readonly StatusProblem[]> {
+/** @param nodes as the caller is reading them */
+export async function readVolumes(
+  client: Pick<KubeClient, "list">,
+  nodes: Promise<readonly Node[]>,
+): Promise<{ readonly listing: ClaimListing; readonly problems: readonly StatusProblem[] }> {
   const { missingLabel } = volumeDirectory;
-  const selection = { labelSelector: missingLabel, limit: volumesListedMax + 1 };
-  const { items } = await client.list<PersistentVolume>(resourceRefs.persistentVolumes, selection);
-  const problems = items.slice(0, volumesListedMax).map(volumeProblem);
-  if (items.length <= volumesListedMax) return problems;
-  const remedy = `\`kubectl get pv -l ${missingLabel}\` lists all`;
-  return [...problems, { code: "volumeMissing", message: "more claims lack their data", remedy }];
+  const [all, { items: missing }, known] = await Promise.all([
+    client.list<PersistentVolume>(resourceRefs.persistentVolumes, { limit: volumesReadMax }),
+    client.list<PersistentVolume>(resourceRefs.persistentVolumes, {
+      labelSelector: missingLabel,
+      limit: volumesListedMax + 1,
+    }),
+    nodes,
+  ]);
+  const problems = missing.slice(0, volumesListedMax).map((volume) => volumeProblem(volume, known));
+  if (missing.length > volumesListedMax) {
+    const remedy = `\`kubectl get pv -l ${missingLabel}\` lists all`;
+    problems.push({ code: "volumeMissing", message: "more claims lack their data", remedy });
+  }
+  return { listing: { claims: claimFactsOf(all.items, known), isComplete: !all.metadata.continue }, problems };
 }
 
-function volumeProblem(volume: PersistentVolume): StatusProblem {
+function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): StatusProblem {
   const { metadata, spec } = volume;
   const [claim, node] = [`${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`, localPathNode(volume)];
-  if (metadata?.labels?.[volumeDirectory.missingLabel] === "node") {
-    return {
-      code: "volumeMissing",
-      message: `claim ${claim} has its data on node ${node}, which does not exist`,
-      remedy: `bring the node back, ${restoreRemedy}, or give up the data with \`${acceptEmptyCommand(volume, "node")}\``,
-    };
-  }
+  const part = metadata?.labels?.[volumeDirectory.missingLabel] === "node" ? "node" : "directory";
   const doubt = directoryStateOf(volume) === undefined ? " (an earlier release created none until a pod used it)" : "";
+  const message =
+    part === "node"
+      ? `claim ${claim} has its data on node ${node}, which does not exist`
+      : `claim ${claim} lacks its directory ${(spec?.local ?? spec?.hostPath)?.path} on ${node}${doubt}`;
+  const facts = claimFactsOf([volume], nodes).find((found) => found.kind !== "foreign");
+  // A request that no node can serve must not hide the other ways out.
+  const isServed = facts?.nodeState === "ready" || facts?.nodeState === "down";
+  if (isServed && facts.restore !== undefined && facts.restore.state !== "unusable") {
+    const remedy = `its pods start when the files are whole; \`triarch volume list ${claim}\` shows the progress`;
+    return { code: "volumeMissing", message: `${message}, and is being restored: ${restoreText(facts)}`, remedy };
+  }
+  const failure =
+    facts?.lastRestore?.state === "failed" ? `; its last restore failed: ${facts.lastRestore.message}` : "";
+  const bringBack = part === "node" ? "bring the node back" : "bring it back";
+  const recover =
+    facts?.saved === undefined
+      ? `${bringBack}, restore a copy that \`triarch volume list ${claim}\` shows or one of your own`
+      : `restore its copy of ${new Date(facts.saved.currentAtMs).toISOString()} with \`${restoreFilesCommand(volume)}\`, ${bringBack}`;
   return {
     code: "volumeMissing",
-    message: `claim ${claim} lacks its directory ${(spec?.local ?? spec?.hostPath)?.path} on ${node}${doubt}`,
-    remedy: `bring it back, ${restoreRemedy}, or give up the data with \`${acceptEmptyCommand(volume, "directory")}\``,
+    message: message + failure,
+    remedy: `${recover}, or give up the data with \`${acceptEmptyCommand(volume, part)}\``,
   };
 }

@@ -45,3 +45,17 @@ export interface RestorePreview extends Findings<{ readonly label: string; reado
   /** The point that was read, in a form that does not move as time passes. */
   readonly point: string;
 }
+
+export interface VolumeRow {
+  readonly namespace: string;
+  readonly name: string;
+  /** Empty unless it is a local-path volume. */
+  readonly node: string;
+  /** Such as `12 MiB of 1 GiB`, or only the size. */
+  readonly use: string;
+  /** Until when the newest point, and the newest copy in the current destination, equalled the volume. */
+  readonly pointAtMs: number | undefined;
+  readonly savedAtMs: number | undefined;
+  readonly restore: { readonly text: string; readonly doneBytes: number; readonly totalBytes: number } | undefined;
+  readonly notes: readonly string[];
+}

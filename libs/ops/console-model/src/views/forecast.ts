@@ -15,10 +15,20 @@ export interface ForecastRow {
   readonly cells: Readonly<Record<string, ForecastCell>>;
 }
 
+export interface ClaimLossRow {
+  readonly loss: string;
+  readonly claim: string;
+  readonly files: string;
+  readonly tone: Tone;
+}
+
 export interface ForecastMatrix {
   readonly summary: string;
   /** A sentence, or empty. */
   readonly assumption: string;
-  readonly losses: readonly { readonly title: string; readonly claims: readonly string[] }[];
+  readonly losses: readonly { readonly title: string }[];
+  /** What the loss of each machine, and of all, does to the files on it. */
+  readonly claims: readonly ClaimLossRow[];
+  readonly claimsOmitted: number;
   readonly workloads: Page<ForecastRow>;
 }

@@ -17,6 +17,8 @@ export interface Overview {
   readonly backupRisks: readonly Problem[];
   /** One line, if there have ever been backups. */
   readonly backups?: string | undefined;
+  /** The lines of `status` about the claims' files. */
+  readonly volumes: readonly string[];
 }
 
 export interface ServerCard {

@@ -1,12 +1,6 @@
 // The state of the cluster for a user who is no administrator. `/readyz` of each server is open to every user and needs
 // no quorum. The rest is in objects, each of which the user may be forbidden to read.
-import {
-  componentsAndNodes,
-  hostProblems,
-  readClusterObject,
-  readHosts,
-  type NamedHostStatus,
-} from "@triarch/admin";
+import { componentsAndNodes, hostProblems, readClusterObject, readHosts, type NamedHostStatus } from "@triarch/admin";
 import { loadKubeconfig } from "@triarch/client";
 import type { Problem } from "@triarch/console-model";
 import { systemPlatform } from "@triarch/platform";
@@ -41,6 +35,7 @@ export class ApiFacts {
       servers: servers.length > 0 ? servers : probed,
       virtualIpHolders: [],
       backups: undefined,
+      volumeLocation: objects.object?.status?.backup?.volumes?.location,
       apiUrls: urls.filter((_url, i) => probed[i]?.role !== "unreachable"),
     };
   }

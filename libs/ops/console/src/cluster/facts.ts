@@ -19,6 +19,10 @@ export interface ClusterFacts {
   readonly problems: readonly Problem[];
   readonly backupRisks?: readonly Problem[] | undefined;
   readonly backups: string | undefined;
+  /** The lines of `status` about the claims' files. */
+  readonly volumes?: readonly string[] | undefined;
+  /** Where those are saved. */
+  readonly volumeLocation?: string | undefined;
   /** Every API server that the user can reach directly. */
   readonly apiUrls: readonly string[];
 }

@@ -1,5 +1,5 @@
 // Everything that the open pages share. Nothing here sends a request unless a subscriber reads it.
-import { readForecast } from "@triarch/admin";
+import { readClaimFacts, readForecast, type ClaimFacts } from "@triarch/admin";
 import { systemClock, systemTimers } from "@triarch/base";
 import type { TrafficPoint } from "@triarch/console-model";
 import type { Forecast } from "@triarch/forecast";
@@ -15,12 +15,15 @@ export const lingerMs = 3_000;
 const scrapeIntervalMs = 2_500;
 /** A forecast lists every pod. */
 const forecastAgeMs = 15_000;
+/** The claims are read from all volumes and nodes. */
+const claimsAgeMs = 3_000;
 
 export class LiveCluster {
   readonly connection: Connection;
   readonly facts: () => Promise<ClusterFacts>;
   readonly traffic: () => Promise<readonly TrafficPoint[]>;
   readonly forecast: () => Promise<Forecast>;
+  readonly claims: () => Promise<readonly ClaimFacts[]>;
   /** An entry is removed when it closes, so the limit on subscriptions bounds this. */
   readonly #caches = new Map<string, SharedResource<Promise<RowCache<unknown>>>>();
 
@@ -31,6 +34,11 @@ export class LiveCluster {
       systemClock,
       () => forecastAgeMs,
       async () => readForecast(await connection.administration(), { signal: connection.signal }),
+    );
+    this.claims = cachedRead(
+      systemClock,
+      () => claimsAgeMs,
+      async () => readClaimFacts(await connection.client()),
     );
     const sampler = new TrafficSampler(connection);
     this.traffic = cachedRead(

@@ -1,7 +1,7 @@
 // Reads the state of the cluster as `triarch status` does, which needs no quorum. A user who may not do that gets what
 // the API allows.
 import type { ClusterConnection } from "@triarch/cluster-api";
-import { clusterStatus, readClusterObject, snapshotLine } from "@triarch/admin";
+import { clusterStatus, describeVolumes, readClusterObject, snapshotLine } from "@triarch/admin";
 import { systemClock } from "@triarch/base";
 import { topologyOf } from "@triarch/host-files";
 import { ApiFacts } from "./api-facts.ts";
@@ -50,7 +50,9 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
     components: status.components.map(({ name, holder }) => ({ name, server: serverOf(identityOf(holder), cluster) })),
     virtualIpHolders: status.virtualIp?.holders ?? [],
     problems: status.problemDetails,
-    backupRisks: status.snapshots?.risks,
+    backupRisks: [...(status.snapshots?.risks ?? []), ...(status.volumes?.warnings ?? [])],
+    volumes: describeVolumes(status, systemClock.nowMs()),
+    volumeLocation: status.snapshots?.volumes?.location,
     backups: status.snapshots && snapshotLine(status.snapshots, systemClock.nowMs()),
     apiUrls: status.members.filter(({ role }) => role !== "unreachable").map(({ apiUrl }) => apiUrl),
   };

@@ -1,17 +1,23 @@
 // The forecast as a table of workloads against machines.
-import type { ForecastCell, ForecastMatrix, Selection } from "@triarch/console-model";
+import type { ClaimLossRow, ForecastCell, ForecastMatrix, Selection } from "@triarch/console-model";
 import {
+  claimText,
   driversText,
+  filesText,
   idText,
   isLasting,
   lossTitle,
   outcomeText,
   summaryLine,
   watchdogText,
+  type ClaimForecast,
   type Forecast,
   type WorkloadForecast,
 } from "@triarch/forecast";
-import { byName, pageOf } from "./paging.ts";
+import { byName, matchesSearch, pageOf } from "./paging.ts";
+
+/** A search finds the others. */
+const claimRowsMax = 200;
 
 export function forecastMatrixOf(forecast: Forecast, selection: Selection): ForecastMatrix {
   const page = pageOf(forecast.workloads, selection, { text: idText, order: byName });
@@ -23,15 +29,17 @@ export function forecastMatrixOf(forecast: Forecast, selection: Selection): Fore
     const own = byWorkload.get(idText(id)) ?? [];
     return { ...id, cells: Object.fromEntries(own.map(({ title, workload }) => [title, cellOf(workload)])) };
   });
-  const losses = forecast.losses.map((loss) => ({
-    title: lossTitle(loss),
-    claims:
-      loss.kind === "machine" ? loss.claims.map(({ namespace, name, size }) => `${namespace}/${name} (${size})`) : [],
-  }));
+  const machines = forecast.losses.filter(({ kind }) => kind === "machine");
+  const claims = [
+    ...machines.flatMap((loss) => loss.claims.map((claim) => claimRowOf(lossTitle(loss), claim))),
+    ...forecast.claims.map((claim) => claimRowOf("all machines", claim)),
+  ].filter(({ claim }) => matchesSearch(claim, selection));
   return {
     summary: summaryLine(forecast),
     assumption: [driversText(forecast), watchdogText(forecast)].filter(Boolean).join(" "),
-    losses,
+    losses: forecast.losses.map((loss) => ({ title: lossTitle(loss) })),
+    claims: claims.slice(0, claimRowsMax),
+    claimsOmitted: Math.max(0, claims.length - claimRowsMax),
     workloads: { ...page, rows },
   };
 }
@@ -39,4 +47,14 @@ export function forecastMatrixOf(forecast: Forecast, selection: Selection): Fore
 function cellOf(workload: WorkloadForecast): ForecastCell {
   const lesser = workload.outcome === "serves" ? "good" : "warning";
   return { text: outcomeText(workload), tone: isLasting(workload) ? "bad" : lesser, causes: workload.causes };
+}
+
+function claimRowOf(loss: string, claim: ClaimForecast): ClaimLossRow {
+  const lesser = claim.savedCopy?.isPoint === true ? "good" : "warning";
+  return {
+    loss,
+    claim: claimText(claim),
+    files: filesText(claim),
+    tone: claim.savedCopy === undefined ? "bad" : lesser,
+  };
 }

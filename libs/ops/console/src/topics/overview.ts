@@ -24,6 +24,7 @@ export function overviewOf(facts: ClusterFacts, flags: readonly string[]): Overv
     problems: problems.slice(0, problemsMax),
     problemsOmitted: Math.max(0, problems.length - problemsMax),
     backups: facts.backups,
+    volumes: facts.volumes ?? [],
     backupRisks: facts.backupRisks ?? [],
   };
 }

@@ -9,13 +9,17 @@ export interface Listing<Row> {
   readonly order: (left: Row, right: Row) => number;
 }
 
+export function matchesSearch(text: string, { search }: Pick<Selection, "search">): boolean {
+  const lowered = text.toLowerCase();
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => lowered.includes(word));
+}
+
 export function pageOf<Row>(rows: readonly Row[], { search, page }: Selection, listing: Listing<Row>): Page<Row> {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
-  const matches = (row: Row): boolean => {
-    const text = listing.text(row).toLowerCase();
-    return words.every((word) => text.includes(word));
-  };
-  const matching = (words.length === 0 ? rows : rows.filter(matches)).toSorted(listing.order);
+  const matches = (row: Row): boolean => matchesSearch(listing.text(row), { search });
+  const matching = (search.trim() === "" ? rows : rows.filter(matches)).toSorted(listing.order);
   const pages = Math.max(1, Math.ceil(matching.length / rowsPerPage));
   const shown = Math.min(page, pages - 1);
   const start = shown * rowsPerPage;

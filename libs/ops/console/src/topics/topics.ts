@@ -9,6 +9,7 @@ import { forecastMatrixOf } from "./forecast.ts";
 import { hostsOf } from "./hosts.ts";
 import { overviewOf } from "./overview.ts";
 import type { TopicTable } from "./topic.ts";
+import { volumeRowsOf } from "./volumes.ts";
 import { workloadTopics } from "./workload-topics.ts";
 
 /** These read a cache, which decides how often the cluster is read. */
@@ -55,6 +56,14 @@ export const topics: TopicTable = {
       (params, { cluster }) =>
       async () =>
         forecastMatrixOf(await cluster.forecast(), params),
+  },
+  volumes: {
+    params: z.object(selection),
+    intervalMs: 1_000,
+    open:
+      (params, { cluster }) =>
+      async () =>
+        volumeRowsOf(await cluster.claims(), (await cluster.facts()).volumeLocation, params),
   },
   ...workloadTopics,
   ...drillTopics,

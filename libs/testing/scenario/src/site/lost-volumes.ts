@@ -11,7 +11,7 @@ export async function giveUpVolume(
   { remedy = "" }: Problem,
   operate = (host: Host, ...args: string[]) => host.triarch(...args),
 ): Promise<void> {
-  const [command = []] = commandsIn(remedy);
+  const command = commandsIn(remedy).find((words) => words.includes("accept-empty")) ?? [];
   const claim = command.find((word) => word.startsWith("shop/"))?.slice("shop/".length) ?? "";
   const loss = site.model.lostVolumes.get(claim);
   if (loss === undefined) return;
