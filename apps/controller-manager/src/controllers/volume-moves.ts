@@ -1,6 +1,6 @@
 import { localPathNode, type Node, type PersistentVolume, type StorageClass } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { awaitsBackup, nameOf, planVolumeMoves } from "@triarch/reconcile";
+import { abandonedNodeOf, awaitsBackup, nameOf, planVolumeMoves, planVolumeReturn } from "@triarch/reconcile";
 import { queueController, type Controller, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";
 import { indexValue } from "../toolkit/shared-informers.ts";
@@ -21,10 +21,21 @@ export function volumeMoveController(context: ControllerContext): Controller {
   const awaiting = informers.index<PersistentVolume>(volumeRef, "awaits-backup", (volume) =>
     indexValue(awaitsBackup(volume) ? allKey : undefined),
   );
+  const abandoning = informers.index<PersistentVolume>(volumeRef, "abandoned-node", (volume) => {
+    const node = abandonedNodeOf(volume);
+    return node === undefined ? [] : [allKey, `/${node}`];
+  });
   const podsUsing = podsByClaim(informers);
   const recorder = context.recorder("local-path-provisioner");
 
   async function reconcile(): Promise<number | void> {
+    for (const volume of abandoning(allKey)) {
+      const returned = planVolumeReturn(volume, (name) => nodes.lister.get(name));
+      if (returned === undefined) continue;
+      await client.update(volumeRef, returned);
+      const message = `The node ${localPathNode(returned)} is back, so ${nameOf(volume)} returns to it`;
+      recorder.event(claimReferenceOf(volume), "Normal", "VolumeMoved", message);
+    }
     if (awaiting(allKey).every((volume) => nodes.lister.get(localPathNode(volume) ?? "") !== undefined)) return;
     const moves = planVolumeMoves({
       volumes: volumes.lister.list(),
@@ -44,7 +55,11 @@ export function volumeMoveController(context: ControllerContext): Controller {
   }
 
   const controller = queueController(context, "volume-moves", { concurrency: 1, reconcile });
-  volumes.onChange(({ object }) => awaitsBackup(object) && controller.queue.add(allKey));
-  nodes.onChange(({ type }) => type === "deleted" && controller.queue.add(allKey));
+  volumes.onChange(({ object }) => {
+    if (awaitsBackup(object) || abandonedNodeOf(object) !== undefined) controller.queue.add(allKey);
+  });
+  nodes.onChange(({ type, object }) => {
+    if (type === "deleted" || abandoning(`/${nameOf(object)}`).length > 0) controller.queue.add(allKey);
+  });
   return controller;
 }

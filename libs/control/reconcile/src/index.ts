@@ -63,7 +63,7 @@ export * from "./attach-detach.ts";
 export * from "./storage-migration.ts";
 export * from "./volume-binding.ts";
 export * from "./local-path.ts";
-export { awaitsBackup, planVolumeMoves } from "./volume-moves.ts";
+export { abandonedNodeOf, awaitsBackup, planVolumeMoves, planVolumeReturn } from "./volume-moves.ts";
 export { planRestoreEnd, volumeWarnings } from "./volume-restores.ts";
 export { planBackupInterval, planGrowth } from "./volume-settings.ts";
 export * from "./autoscaler-replicas.ts";

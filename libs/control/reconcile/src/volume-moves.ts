@@ -10,12 +10,16 @@ import {
   isReady,
   localPathNode,
   matchesOnce,
+  missingPartOf,
   parseTime,
   placedOn,
   reportsVolumes,
+  repositoryOf,
+  restoreOutcomeOf,
   storageClassOf,
   tolerates,
   unusableFolderOn,
+  withFileRestore,
   withVolumeAnnotations,
   type Node,
   type PersistentVolume,
@@ -78,6 +82,28 @@ export function planVolumeMoves(facts: MoveFacts): readonly VolumeMove[] {
     }
   }
   return moves;
+}
+
+/** The node that a volume has left for a restore that then failed. It may come back with the only copy of the files. */
+export function abandonedNodeOf(volume: PersistentVolume): string | undefined {
+  const hasFailed = fileRestoreOf(volume) === undefined && restoreOutcomeOf(volume)?.state === "failed";
+  return hasFailed ? volume.metadata?.annotations?.[formerNodeAnnotation] : undefined;
+}
+
+/** @returns the volume on its former node, if that is back and the volume has had no directory since. Its files there are kept. */
+export function planVolumeReturn(
+  volume: PersistentVolume,
+  nodeOf: (name: string) => Node | undefined,
+): PersistentVolume | undefined {
+  const [former, repository] = [nodeOf(abandonedNodeOf(volume) ?? ""), repositoryOf(volume)];
+  if (former === undefined || repository === undefined || !isReady(former) || !reportsVolumes(former)) return undefined;
+  if (missingPartOf(volume, nodeOf(localPathNode(volume) ?? "")) === undefined) return undefined;
+  if (unusableFolderOn(former, volume) !== undefined) return undefined;
+  // No copy is this old, so only the node's own directory can end the wait.
+  const source = { kind: "backup", repository, asOfMs: 0 } as const;
+  const id = `return-${volume.metadata?.resourceVersion}`;
+  const returned = withVolumeAnnotations(placedOn(former, volume), { [formerNodeAnnotation]: undefined });
+  return withFileRestore(returned, { id, source, onlyIfMissing: true });
 }
 
 /** Where the local volumes are, with the moves that are planned so far. */

@@ -1,5 +1,6 @@
 import t from "tap";
 import {
+  fileRestoreOf,
   localPathNode,
   volumeCopies,
   withFileRestore,
@@ -19,6 +20,7 @@ import {
   planGrowth,
   planRestoreEnd,
   planVolumeMoves,
+  planVolumeReturn,
   volumeWarnings,
 } from "../src/index.ts";
 import { nodesSettleMs, type MoveFacts } from "../src/volume-moves.ts";
@@ -119,6 +121,22 @@ t.test("former nodes stay together and apart, also if the moves are interrupted"
       `seed ${seed}`,
     );
   }
+});
+
+t.test("a volume that got no files returns to a former node that comes back", async (t) => {
+  const after = (state: string, directories: string, ready = "True") => {
+    const volume = withVolumeAnnotations(bound("a", "x"), {
+      "triarch.dev/former-node": "old",
+      "triarch.dev/restored-files": JSON.stringify({ id: "r", state }),
+    });
+    const own = { metadata: { name: "x", annotations: { "triarch.dev/restored-volumes": directories } } };
+    return planVolumeReturn(volume, (name) => ({ x: own, old: node("old", { ready }) })[name]);
+  };
+  const returned = after("failed", "all,a=missing") ?? {};
+  t.match([localPathNode(returned), fileRestoreOf(returned)], ["old", { onlyIfMissing: true }]);
+  t.equal(after("failed", "all"), undefined, "it has files of its own");
+  t.equal(after("done", "all,a=missing"), undefined);
+  t.equal(after("failed", "all,a=missing", "Unknown"), undefined);
 });
 
 t.test("only a final report on this request, for this volume, ends it", async (t) => {

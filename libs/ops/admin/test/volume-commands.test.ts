@@ -75,7 +75,7 @@ t.test("the list has each claim's ages, and says what lacks a backup", async (t)
   t.equal(lines.length, 4);
   t.match(lines, [
     /^shop.a +w1 +1.0 MiB +1.0 GiB +1h ago +2h ago$/,
-    /opted out of backups; a plain directory: no point; no \[2J bucket$/,
+    /opted out of backups; a plain directory: no point; not saved: no \[2J bucket$/,
     /its directory is missing; run `triarch volume restore shop.c --latest`/,
     /\(nfs\): use Velero/,
   ]);

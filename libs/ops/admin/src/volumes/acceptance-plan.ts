@@ -77,5 +77,6 @@ function requestedOn(target: Node, { volume, targetName, now }: AcceptanceFacts)
     [volumeDirectory.acceptedAnnotation]: now,
     // A restore that ended later would replace what the pods have written.
     [fileRestore.requestAnnotation]: undefined,
+    [fileRestore.outcomeAnnotation]: undefined,
   });
 }

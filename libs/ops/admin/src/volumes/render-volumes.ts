@@ -1,8 +1,17 @@
 // The text of `triarch volume list`. Pure.
+import type { VolumeProblemCode } from "@triarch/apimachinery";
 import { copyTimeText, restoreProgressText } from "@triarch/recovery";
 import { bytesText, durationText, printable, renderTable } from "@triarch/reporting";
 import type { LocalClaim } from "./claim-facts.ts";
 import type { VolumeListing } from "./list-volumes.ts";
+
+const problemTitles: Readonly<Record<VolumeProblemCode, string>> = {
+  captureFailed: "no new point",
+  saveFailed: "not saved",
+  sizeNotEnforced: "size not enforced",
+  poolUnavailable: "pool unavailable",
+  poolFull: "pool full",
+};
 
 export function renderVolumes({ claims, history }: VolumeListing, nowMs: number): string {
   const ago = (atMs: number | undefined): string => (atMs === undefined ? "-" : `${durationText(nowMs - atMs)} ago`);
@@ -49,17 +58,18 @@ function notesOf(facts: LocalClaim): readonly string[] {
   const notes = [
     restore !== undefined && restoreNote(restore),
     restore === undefined && lastRestore?.state === "failed" && `the last restore failed: ${lastRestore.message}`,
-    lastRestore?.state === "done" &&
+    restore === undefined &&
+      lastRestore?.state === "done" &&
       lastRestore.ofMs !== undefined &&
       `last restored to ${copyTimeText(lastRestore.ofMs)}`,
     missing === "node" && `its node ${node} does not exist`,
     missing === "directory" && "its directory is missing",
     missing !== undefined && restore === undefined && `run \`triarch volume restore ${facts.claim} --latest\``,
-    nodeState === "down" && `${node} is not ready`,
-    nodeState === "incapable" && `the kubelet of ${node} makes no backups`,
+    nodeState === "down" && `${node} is not ready${restore === undefined ? "" : "; if it is lost, delete its Node"}`,
+    nodeState === "incapable" && `${node} does not report on volumes`,
     facts.intervalMs === undefined && "opted out of backups",
     facts.kind === "plain" && "a plain directory: no point",
-    ...facts.problems.map(({ message }) => message),
+    ...facts.problems.map(({ code, message }) => `${problemTitles[code]}: ${message}`),
   ];
   return notes.filter((note) => note !== false);
 }

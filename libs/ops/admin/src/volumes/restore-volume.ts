@@ -16,6 +16,7 @@ export async function restoreVolume(intent: RestoreIntent, context: RestoreConte
     if (toClaim !== undefined) return await restoreToClaim({ ...intent, toClaim }, found, context);
     return await restoreInPlace(intent, found, context);
   } catch (cause) {
+    context.signal.throwIfAborted();
     if (!(cause instanceof VolumeError)) throw cause;
     throw new OperationError(cause.failure.code === "unavailable" ? "unavailable" : "rejected", cause.message, {
       cause,

@@ -44,6 +44,7 @@ export async function followRestore(
   let blockedSinceMs: number | undefined;
   let upload = { count: 0, endedAtMs: -Infinity };
   for (;;) {
+    signal?.throwIfAborted();
     const { volume, node } = await readVolumeAndNode(client, name);
     const state = volume === undefined ? undefined : restoreStateOf(volume, node, id);
     if (state?.kind === "ended") return state.outcome;
@@ -63,7 +64,7 @@ export async function followRestore(
       upload = { count: upload.count + 1, endedAtMs: clock.monotonicMs() };
       last = { ...last, atMs: upload.endedAtMs };
     }
-    await timers.sleep(pollMs, { signal });
+    await timers.sleep(pollMs);
   }
 }
 
