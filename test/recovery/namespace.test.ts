@@ -128,7 +128,7 @@ t.test("a StatefulSet waits for its claims, and a claim whose data is gone waits
   t.match(await restore(), { exitCode: 1, stdout: /data-db-0 exists; FAILED: .* accept-empty shop.data-db-0/ });
   t.notOk(existsSync(dirname(await fileOf("data-db-0"))));
   t.match(await cluster.triarch(["volume", "accept-empty", "shop/data-db-0"]), { exitCode: 0 });
-  t.match((await restore()).stdout, /data-db-0 exists$/m);
+  t.match((await restore()).stdout, /data-db-0 exists; its files were left as they are now.* --to-time 20\S+Z`$/m);
   t.ok(existsSync(dirname(await fileOf("data-db-0"))));
   t.notOk(existsSync(await fileOf("data-db-0")));
   t.equal(await readFile(await fileOf("data-db-1"), "utf8"), "data-db-1");

@@ -1,6 +1,7 @@
 // What `status` says about missing volumes, and when `volume accept-empty` acts.
 import t from "tap";
 import {
+  fileRestoreOf,
   localPath,
   volumeAnnotations,
   volumeDirectory,
@@ -86,4 +87,10 @@ t.test("a moved volume keeps the folder of its class, but not that of its former
     plan(undefined, { ...toB, volume: volumeOf({ [volumeFolder.hostAnnotation]: "/old" }) }),
     plan(undefined, toB),
   );
+});
+
+t.test("an acceptance ends a pending restore of files", async (t) => {
+  const volume = volumeOf({ "triarch.dev/restore-files": JSON.stringify({ id: "r", source: { kind: "upload" } }) });
+  const accepted = plan(nodeOf("a", "all,v=missing"), { volume });
+  t.same([accepted.kind, accepted.kind === "request" && fileRestoreOf(accepted.volume)], ["request", undefined]);
 });
