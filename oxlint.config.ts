@@ -109,6 +109,7 @@ const folderOrders = {
     "machine",
     "controllers",
   ],
+  "libs/node/volumes": ["restore", "points", "pool", "restic", "programs"],
   "apps/kubelet": [
     "config",
     "server",

@@ -17,7 +17,9 @@ t.test(
     t.teardown(() => guest.destroy());
     const outfile = join(guest.folder, "pool.mjs");
     const entryPoints = [join(top, "libs/node/volumes/test/support/guest-pool.ts")];
-    const banner = { js: 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);' };
+    const banner = {
+      js: 'const require = process.getBuiltinModule("module").createRequire(import.meta.url), __dirname = "/";',
+    };
     await build({
       entryPoints,
       outfile,

@@ -22,6 +22,8 @@
 //   rebuild      three installed servers from a backup of 2,000 objects (--only OBJECTS), beside --baseline DIR
 //   start        the installed `triarch api`, `--version`, `completion` and `status`, beside --baseline DIR
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
+//   volumes      PostgreSQL in a pool beside a plain directory, pauses, and backups beside restic. --only takes a list of
+//                speed, database and files, which are the default, and of large-database and large-files
 //   memory       a server's resident memory per stored byte, after writing and after a restart
 //   tenants      each process's memory while tenants come and go, and after a rest; with --only peer, beside Kubernetes.
 //                tenants.ts lists the variables that size it
@@ -67,6 +69,7 @@ import { benchRebuild } from "./start/bench-rebuild.ts";
 import { benchStart } from "./start/bench-start.ts";
 import { benchTenants } from "./tenants.ts";
 import { benchVirtualIp } from "./virtual-ip.ts";
+import { benchVolumes } from "./volumes/bench-volumes.ts";
 import { benchWireGuard } from "./wireguard.ts";
 
 const { values, positionals } = parseArgs({
@@ -118,6 +121,7 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   start: () => benchStart({ ...options, baseline: values.baseline }),
   rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
   tenants: () => benchTenants({ ...options, checkout: values.checkout }),
+  volumes: () => benchVolumes(options),
   wireguard: () => benchWireGuard(options),
   "lone-put": () => benchLonePut({ ...options, baseline: values.baseline }),
   proxy: () => benchProxy(options),

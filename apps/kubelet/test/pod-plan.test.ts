@@ -236,3 +236,16 @@ t.test("back-off reports the next retry time", (t) => {
   t.equal(plan.wakeAtMs, 77);
   t.end();
 });
+
+t.test("while a restore has its volume, a pod's containers stop, sidecars last, and none starts", async (t) => {
+  const spec = {
+    ...never,
+    initContainers: [container("side", { restartPolicy: "Always" })],
+    containers: [container("a"), container("b")],
+  };
+  const observed = observe([sandbox()], [record("side", 0, running), record("a", 0, running)]);
+  const plan = planPod(pod(spec), { ...observed, isWithdrawn: true });
+  t.equal(text(plan), "stop a.0, stop side.0");
+  t.ok(plan.actions.every((action) => action.kind === "stopContainer" && action.replace));
+  t.equal(text(planPod(pod(spec), { ...observe([], []), isWithdrawn: true })), "");
+});

@@ -19,7 +19,11 @@ function target(container: Partial<Container> = {}, error = new Error("engine is
   return { container: { name: "c", ...container }, containerId: "id", podIp: "127.0.0.1", runtime };
 }
 
-function probed(container: Partial<Container>, result: () => CheckResult, { ageMs = 0, reported = false } = {}) {
+function probed(
+  container: Partial<Container>,
+  result: () => CheckResult,
+  { ageMs = 0, reported = false, pausedUntilMs = -1 } = {},
+) {
   const time = new FakeClock();
   const seconds: number[] = [];
   const check = async () => (seconds.push(time.monotonicMs() / 1000), result());
@@ -27,6 +31,7 @@ function probed(container: Partial<Container>, result: () => CheckResult, { ageM
     clock: time,
     timers: time,
     check,
+    hasPausedSince: (sinceMs) => sinceMs <= pausedUntilMs,
     changed: () => undefined,
     failed: () => undefined,
   });
@@ -50,6 +55,15 @@ t.test("a startup probe gets its whole budget", async (t) => {
   // A timer takes at least 1 ms.
   t.same(seconds, [0.001, 30.001, 60.001], "liveness never ran");
   t.match(outcome(), { failed: /failed startup probe/, graceSeconds: 7 });
+});
+
+t.test("a probe that fails during a pause is repeated, and not counted", async (t) => {
+  const container = { livenessProbe: { failureThreshold: 1 } };
+  const { time, outcome } = probed(container, () => failure, { pausedUntilMs: 3_000 });
+  await time.pass(3_000);
+  t.equal(outcome().failed, undefined);
+  await time.pass(300);
+  t.match(outcome().failed, /failed liveness probe/);
 });
 
 t.test("a restarted kubelet keeps readiness, and counts the delay from the container's start", async (t) => {

@@ -46,7 +46,22 @@ const deviceHealth = constantsOf("apps/kubelet/src/devices/claims/device-health.
 const sliceWiper = constantsOf("apps/kubelet/src/devices/claims/slice-wiper.ts");
 const runtimeClasses = constantsOf("apps/controller-manager/src/controllers/runtime-classes.ts");
 
+const pause = constantsOf("libs/node/volumes/src/points/pause.ts");
+const pointBuilder = constantsOf("libs/node/volumes/src/points/point-builder.ts");
+const pointRetention = constantsOf("libs/node/volumes/src/points/retention.ts");
+const backupPlan = constantsOf("apps/kubelet/src/copies/backup-plan.ts");
+const pools = constantsOf("apps/kubelet/src/volumes/volume-pools.ts");
+const pool = constantsOf("libs/node/volumes/src/pool/pool.ts");
+
 export const nodes: Statements = {
+  "reference/storage.md": [
+    states`and ${pool.number("roomBytesMin")} of room`,
+    states`threshold and ${pools.number("marginBytes")} free`,
+    states`is taken ${backupPlan.number("firstDelayMs")} after`,
+    states`newest ${pointRetention.number("recentCount")} points`,
+    states`for at most ${pause.number("pauseMsMax")}.`,
+    states`more than ${pointBuilder.number("entriesMax")} files`,
+  ],
   "reference/kubelet.md": [
     states`open files | up to ${dockerHost.number("openFilesWanted")}`,
     states`A call may take ${claimPlugin.number("defaultCallTimeoutMs")}`,

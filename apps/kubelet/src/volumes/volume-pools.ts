@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { amounts, homeNameOfLink, isSizeLimited, volumePool, type PersistentVolume } from "@triarch/apimachinery";
-import { BoundedMap, messageOf } from "@triarch/base";
+import { BoundedMap, messageOf, serialQueue } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
 import type { Home, Pool } from "@triarch/volumes";
@@ -41,6 +41,7 @@ export class VolumePools {
   readonly #pools = new Map<string, { readonly pool: Pool; readonly rounds: SerialTask }>();
   /** By the volume's path. */
   readonly #limits = new BoundedMap<string, number | undefined>(limitsMax);
+  readonly #inTurn = serialQueue();
   #onBalanced: (root: string, pool: Pool) => void = () => undefined;
   #isClosed = false;
 
@@ -93,9 +94,10 @@ export class VolumePools {
     const { hasVolumeFailure, plainHome, pooledHome } = await loadVolumes();
     const [root, name] = [dirname(path), basename(path)];
     try {
-      if ((await this.open(root)) === undefined) await (await this.#newPool(root)).create();
+      await this.#inTurn(async () => {
+        if ((await this.open(root)) === undefined) await (await this.#newPool(root)).create();
+      });
     } catch (error) {
-      // Another volume may have created it meanwhile.
       if (!hasVolumeFailure(error, "invalid", "program")) throw error;
       this.obstacles.set(root, error.message);
     }

@@ -44,7 +44,7 @@ export async function whilePaused(
   const { clock, timers, files } = platform;
   const pauser = platform.programs.spawn(
     "bash",
-    ["-c", pauserScript, "bash", root, String(limitMs / 1_000), ...folders],
+    ["--norc", "-c", pauserScript, "bash", root, String(limitMs / 1_000), ...folders],
     {
       stdio: ["pipe", "pipe", "ignore"],
       env: { PATH: commandPath({ platform }), LC_ALL: "C" },

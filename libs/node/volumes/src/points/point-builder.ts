@@ -7,8 +7,8 @@
 import { join } from "node:path";
 import type { Platform } from "@triarch/platform";
 import type { Home } from "../pool/home.ts";
-import { Program, recordsOf, runProgram, script, type Command } from "../programs/program.ts";
-import { inBackground, tarFlags } from "../programs/sandbox.ts";
+import { Program, recordsOf, runProgram, script } from "../programs/program.ts";
+import { confined, inBackground, tarFlags } from "../programs/sandbox.ts";
 import { VolumeError } from "../programs/volume-error.ts";
 import { CaptureFolder, namesOf } from "./capture-folder.ts";
 import { Mirrors } from "./mirrors.ts";
@@ -46,7 +46,7 @@ export class PointBuilder {
   readonly #mirrors: Mirrors;
   #held: Listing = new Map();
   /** The point to start from. */
-  #previous: string | undefined;
+  #previousAtMs: number | undefined;
 
   constructor(platform: Platform, home: Home, signal: AbortSignal) {
     this.#platform = platform;
@@ -65,7 +65,7 @@ export class PointBuilder {
     // Without its listing, nothing of it is used.
     const held = await readListing(reader, [0]).catch(() => this.#signal.throwIfAborted());
     if (held === undefined) return true;
-    [this.#previous, this.#held] = [previous, held];
+    [this.#previousAtMs, this.#held] = [previousAtMs, held];
     using lister = this.#lister("data");
     return planCopy(held, await readListing(lister, [0, 1])) !== undefined;
   }
@@ -73,9 +73,9 @@ export class PointBuilder {
   /** Empties the folder, and links the files of the previous point. */
   async begin(): Promise<void> {
     const text = `
-      cd "$1"; rm -rf capture; mkdir -p points capture/delta capture/mirrors
-      if [ -n "$2" ]; then cp -al -- "$2/data" capture/data; else mkdir capture/data; fi`;
-    await this.#run(script(text, this.#home.work, this.#previous ?? ""), "begin a point");
+      rm -rf capture; mkdir -p points capture/delta capture/mirrors
+      if [ -n "$1" ]; then cp -al -- "points/$1/data" capture/data; else mkdir capture/data; fi`;
+    await this.#withPoints("begin a point", text, this.#previousAtMs);
   }
 
   /** A pass while the pods run. @returns how many files and ranges it has cloned, and how long its listing took */
@@ -147,10 +147,10 @@ export class PointBuilder {
   /** I2 */
   async finish(atMs: number): Promise<void> {
     const text = `
-      cd "$1"; gzip -1 > capture/stamps; rm -rf capture/{delta,mirrors,folders.tar}
-      sync -f .; mv -T capture "points/$2"; sync points`;
+      gzip -1 > capture/stamps; rm -rf capture/{delta,mirrors,folders.tar}
+      sync -f .; mv -T capture "points/$1"; sync points`;
     const stamps = Buffer.from([...this.#held].map(recordOf).join(""), "latin1");
-    await this.#run(script(text, this.#home.work, String(atMs)), "finish a point", stamps);
+    await this.#withPoints("finish a point", text, atMs, stamps);
   }
 
   #split(all: CopyPlan, live: Listing): { readonly plan: CopyPlan; readonly mirrored: readonly string[] } {
@@ -188,9 +188,13 @@ export class PointBuilder {
     return this.#folder.start("read the volume's folders", `exec ${archive}`);
   }
 
-  /** Not confined, for scripts that touch no live file. */
-  #run(command: Command, purpose: string, input?: Uint8Array): Promise<string> {
-    return runProgram(this.#platform, inBackground(command), { signal: this.#signal, purpose, input });
+  /** For scripts that touch no live file. The sandbox ends them with their caller, so none disturbs a later capture. */
+  async #withPoints(purpose: string, text: string, atMs: number | undefined, input?: Uint8Array): Promise<void> {
+    const command = confined(
+      { writable: { "/home": this.#home.work } },
+      script(`cd /home; ${text}`, String(atMs ?? "")),
+    );
+    await runProgram(this.#platform, inBackground(command), { signal: this.#signal, purpose, input });
   }
 }
 

@@ -6,7 +6,7 @@
 //   work                ROOT/.pool/volumes/ID       ROOT/.work/VOLUME
 //
 // `work` is private to root. It has points/TIME/, capture/, staged/, verify/, replaced/TIME/, restic/ and the record `restored`.
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { pooledLinkOf } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
@@ -43,8 +43,12 @@ export async function discard(platform: Platform, folder: string, signal: AbortS
   const text = `
     rm -rf --one-file-system -- "$2"
     if [ -e "$1" ] && ! mv -T -- "$1" "$2"; then set -- "$1" "$1"; rm -f -- "$1/stamps"; fi
-    rm -rf --one-file-system -- "$2"`;
-  const command = inBackground(script(text, folder, join(dirname(folder), ".removing")));
+    rm -rf --one-file-system -- "$2"
+    # What a power cut has left of other removals. One of them may be in flight.
+    rm -rf --one-file-system -- "\${1%/*}"/.removing-* 2>/dev/null || true`;
+  const command = inBackground(
+    script(text, folder, join(dirname(folder), `.removing-${basename(folder).slice(-200)}`)),
+  );
   await runProgram(platform, command, { signal, purpose: `remove ${folder}` });
 }
 
@@ -55,7 +59,7 @@ export async function publish(
   signal: AbortSignal,
 ): Promise<void> {
   if (kind === "plain") return;
-  const text = 'sync -f -- "$3"; ln -sfT -- "$4" "$1/.link"; mv -T -- "$1/.link" "$2"; sync -- "$1" "$1/.."';
+  const text = 'sync -f -- "$3"; ln -sfT -- "$4" "$1/.link-$$"; mv -T -- "$1/.link-$$" "$2"; sync -- "$1" "$1/.."';
   const command = script(text, root, path, data, data.slice(root.length + 1));
   await runProgram(platform, command, { signal, purpose: "link the volume" });
 }

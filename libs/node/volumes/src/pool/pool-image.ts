@@ -3,6 +3,7 @@
 // Invariants:
 // I1. A range of the image is a hole only while a balloon that is on the disk owns it.
 // I2. The image gets its name when it is formatted, and is never formatted or removed after it has held a volume.
+// I3. No step begins while a program of an earlier one runs. After a timeout or a crash, that could still punch holes.
 import { join } from "node:path";
 import { volumePool } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
@@ -90,9 +91,16 @@ export class PoolImage {
 
   #run(purpose: string, text: string, args: readonly string[], input?: string): Promise<string> {
     const signal = this.#platform.timers.timeout(stepTimeoutMs);
-    return runProgram(this.#platform, script(text, ...args), { purpose, signal, input });
+    const env = { ROOT: this.#root };
+    return runProgram(this.#platform, script(lockScript + text, ...args), { purpose, signal, input, env });
   }
 }
+
+/** I3. Each child inherits the lock. */
+const lockScript = `
+exec 9< "$ROOT"
+flock -n 9 || { echo "an earlier step still works on the pool" >&2; exit 1; }
+`;
 
 const formatScript = `
 umask 077

@@ -28,7 +28,13 @@ export class Quotas {
 
   /** Makes a folder a project, with all that is in it. A file's owner can move it to another, so this is also a repair. */
   async claim(folder: string): Promise<void> {
-    const text = `xfs_io -r -c "chproj -R $(${projectOf("/data")})" -c 'chattr -D +P' /data`;
+    // xfs_io's own walk would wait at a FIFO. Files may vanish meanwhile.
+    const text = `
+      project="chproj $(${projectOf("/data")})"
+      xfs_io -r -c "$project" -c 'chattr +P' /data
+      each() { find /data -mindepth 1 -xdev -type "$1" -print0 | xargs -0 -r -n 200 xfs_io -r -n "\${@:2}" || true; }
+      each d -c "$project" -c 'chattr +P'
+      each f -c "$project"`;
     const signal = this.#platform.timers.timeout(walkTimeoutMs);
     const command = confined({ writable: { "/data": folder } }, script(text));
     await runProgram(this.#platform, command, { signal, purpose: "account for the volume's files" });

@@ -113,9 +113,9 @@ export async function runProgram(
   return (await program.finish(options.input, options.codes)).toString();
 }
 
-/** A fixed script. Names are passed as its arguments, so that they stay text. */
+/** A fixed script. Names are its arguments, so that they stay text. bash reads ~/.bashrc if its input is a socket. */
 export function script(text: string, ...args: readonly string[]): Command {
-  return ["bash", "-euo", "pipefail", "-c", text, "bash", ...args];
+  return ["bash", "--norc", "-euo", "pipefail", "-c", text, "bash", ...args];
 }
 
 /** The records of a stream, in batches, with one character for each byte. An unfinished last record is dropped. */

@@ -25,7 +25,10 @@ export function isolate(file: string): string | false {
 }
 
 export function sh(text: string, ...args: string[]): string {
-  return execFileSync("bash", ["-euc", text, "bash", ...args], { encoding: "latin1", maxBuffer: 2 ** 28 }).trim();
+  return execFileSync("bash", ["--norc", "-euc", text, "bash", ...args], {
+    encoding: "latin1",
+    maxBuffer: 2 ** 28,
+  }).trim();
 }
 
 /** Everything that a copy must keep, as text. */
