@@ -94,7 +94,7 @@ export const releasedFaults: readonly PlantedFault[] = [
         "const reserve = (item) => reserveVolumes(platform, [item].filter",
       ),
       edit(restoreNamespace, "restore(item, volumes.get(item))", "restore(item, (await reserve(item)).get(item))"),
-      edit(restoreNamespace, 'planned.filter((item) => volumes.get(item)?.kind === "lacking")', "[]"),
+      edit(restoreNamespace, "planned.filter((item) => volumes.get(item)?.hasLostFiles === true)", "[]"),
       edit(restoreNamespace, "if (dryRun) return { failed: countFailed() };", "return { failed: countFailed() };"),
     ],
     rounds: 1,
