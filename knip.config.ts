@@ -12,6 +12,7 @@ const loadedByName = [
   "libs/clients/client/test/component/sample-program.ts",
   "libs/kube/api/test/wide-lists.ts",
   "libs/kube/flow-control/test/hot-path.ts",
+  "libs/node/volumes/test/support/churn.ts",
   "libs/ops/plans/test/simulation/main.ts",
   "libs/store/etcd-server/test/failing-disk-process.ts",
 ];
@@ -25,6 +26,7 @@ const rootEntries = [
   "test/cluster/streams/pod-program.ts",
   "test/compatibility/record.ts",
   "test/fuzz/targets/*.ts",
+  "test/install/guest-pool.ts",
   "test/lab/tenants-program.ts",
   "test/mutants/core-simulation.ts",
   "test/power-loss/member.ts",

@@ -43,7 +43,7 @@ export async function tryQuotas(pool: Pool, root: string): Promise<typeof expect
   return { useWithPoint, beyondLimit, sizeInDf, afterRaise, escaped, useAfterRecount, afterRecount, withoutLimit };
 }
 
-function write({ data }: Home, name: string, mebis: number, before = "true"): string {
+export function write({ data }: Pick<Home, "data">, name: string, mebis: number, before = "true"): string {
   const text = `${before}; dd if=/dev/zero of=${name} bs=1M count=${mebis} conv=fsync status=none`;
   const { stderr } = spawnSync("sh", ["-c", text], { cwd: data, encoding: "utf8" });
   return stderr.includes("No space left on device") ? "full" : stderr || "written";
