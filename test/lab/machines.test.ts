@@ -94,12 +94,35 @@ t.test("a machine", options, async (t) => {
   });
 });
 
+t.test("machines with loop devices", options, async (t) => {
+  await using lab = await SystemdLab.create();
+  const add = (name: string, address: string) => lab.addMachine({ name, address, hasLoopDevices: true });
+  const [first, second] = [await add("first", "192.0.2.11"), await add("second", "192.0.2.12")];
+  const mount = "mount -o loop image /mnt";
+  for (const machine of [first, second]) {
+    await runCommand("mkfs.ext4", ["-q", machine.disk.path("image"), "16m"], { platform });
+    await machine.run(`${mount}; hostname > /mnt/synced; sync /mnt/synced /mnt`);
+  }
+  t.equal(await first.run("cat /mnt/synced"), "first", "a file of the same path is not mistaken for its own");
+  const devices = async (machine: SystemdMachine) => (await machine.run("stat -c %r /dev/loop*")).split("\n");
+  t.equal(new Set([...(await devices(first)), ...(await devices(second))]).size, 8, "each has four, and no control");
+  t.equal(await first.run("losetup --list --noheadings | wc -l"), "1", "it sees no others");
+  await first.run("echo text > /mnt/unsynced");
+  await first.cutPower();
+  const attached = await runCommand("losetup", ["--associated", first.disk.path("image")], { platform });
+  t.equal(attached.trim(), "", "a power cut detaches them");
+  await first.powerOn();
+  t.equal(await first.run(`${mount}; cat /mnt/*synced`), "first", "and loses unsynced data");
+  t.equal(await second.run("touch /mnt/other; cat /mnt/synced"), "second");
+});
+
 t.test("a lab is removed when its owner is killed, also during a stall", options, async (t) => {
   const program = `const lab = await (await import("@triarch/lab")).SystemdLab.create();
-    const machine = await lab.addMachine({ name: "left", address: "192.0.2.11", canStall: true });
+    const machine = await lab.addMachine({ name: "left", address: "192.0.2.11", canStall: true, hasLoopDevices: true });
+    const device = await machine.run("truncate -s 1m image; losetup --find image; realpath /sys/block/loop0");
     await machine.disk.stall();
     await machine.run("touch file &> /dev/null &");
-    console.log(JSON.stringify([lab.folder, machine.cgroup.folder]));`;
+    console.log(JSON.stringify([lab.folder, machine.cgroup.folder, device]));`;
   const owner = startProgram(process.execPath, ["--input-type=module", "--eval", program], {
     cwd: import.meta.dirname,
   });

@@ -8,10 +8,12 @@ import { runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import type { Identity } from "./machine.ts";
 import type { Router } from "./router.ts";
+import { scriptFile } from "./scripts.ts";
 
 export const home = "/root";
 /** The image is sparse. */
 const rootSize = "8g";
+const loopDeviceCount = 4;
 const copyTimeoutMs = 300_000;
 /** They would act on the outer machine's kernel or disks, or have no use here. */
 const maskedUnits = [
@@ -33,6 +35,7 @@ export class Disk {
   /** The mount points of the file systems that can stall, as the router sees them. */
   readonly #stallable: string[] = [];
   readonly #stalled = new Set<string>();
+  #hasLoopDevices = false;
 
   constructor(router: Router, { folder, image }: { readonly folder: string; readonly image: string }) {
     this.#router = router;
@@ -97,6 +100,22 @@ export class Disk {
     return this.#mountLoop(this.folder, rootSize);
   }
 
+  /** Before the first boot. They are the machine's until the lab ends. */
+  async addLoopDevices(): Promise<void> {
+    this.#hasLoopDevices = true;
+    await this.#loopDevices("add", String(loopDeviceCount));
+  }
+
+  /** The file systems on its loop devices lose what they have not written. @param pid of a process in the machine */
+  crashLoopDevices(pid: string): Promise<void> {
+    return this.#loopDevices("crash", pid);
+  }
+
+  /** The machine must be off. */
+  detachLoopDevices(): Promise<void> {
+    return this.#loopDevices("detach");
+  }
+
   /** Every write waits, in uninterruptible sleep, on the volume that holds `path`. For "/" that is every volume. */
   async stall(path = "/"): Promise<void> {
     const holder = this.#stallable.findLast((point) => `${this.#hostPath(path)}/`.startsWith(`${point}/`));
@@ -127,6 +146,13 @@ export class Disk {
   /** The machine must be off. Files keep their inodes where they can, as on a disk that a hypervisor reverts. */
   revert(): Promise<void> {
     return this.#withoutMounts("rsync -aHX --inplace --delete --checksum saved/ disk/");
+  }
+
+  /** The boot and the lab's clean-up read the same list. */
+  async #loopDevices(action: "add" | "crash" | "detach", ...args: string[]): Promise<void> {
+    if (!this.#hasLoopDevices) return;
+    const options = { timeoutMs: copyTimeoutMs, platform };
+    await runCommand(scriptFile("loop-devices"), [action, `${this.folder}.loops`, ...args], options);
   }
 
   /** The lab's clean-up finds the loop devices by their images. */

@@ -29,6 +29,8 @@ export interface MachineShape extends Software {
   readonly name: string;
   /** `disk.stall` also covers the root file system. */
   readonly canStall?: boolean;
+  /** It has a few of its own, so its volumes are in a pool. That takes gigabytes of a disk without a size. */
+  readonly hasLoopDevices?: boolean;
   /** Runs before the first boot. */
   readonly prepare?: (disk: Disk) => Promise<void>;
 }
@@ -102,7 +104,7 @@ export class SystemdLab extends Lab<MachineShape & Location, SystemdMachine> {
 
   /** @returns it when it has booted */
   async addMachine(shape: MachineShape & Location): Promise<SystemdMachine> {
-    const { name, canStall, prepare, ...software } = shape;
+    const { name, canStall, hasLoopDevices, prepare, ...software } = shape;
     const { router } = this;
     const number = ++this.#count;
     const identity = { name, number, attachment: this.#attach(shape, number) };
@@ -110,6 +112,7 @@ export class SystemdLab extends Lab<MachineShape & Location, SystemdMachine> {
     const disk = new Disk(router, { folder: join(this.folder, id), image: await imageWith(software) });
     if (canStall === true) await disk.makeStallable();
     await disk.format(identity);
+    if (hasLoopDevices === true) await disk.addLoopDevices();
     await prepare?.(disk);
     const machine = new SystemdMachine(identity, { router, disk, cgroup: this.#cgroup.child(id) });
     this.machines.push(machine);

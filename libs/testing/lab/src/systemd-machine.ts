@@ -82,15 +82,18 @@ export class SystemdMachine extends Machine {
     await this.run("until systemctl -q is-active multi-user.target; do sleep 0.2; done", { timeoutMs: bootTimeoutMs });
   }
 
-  /** No peer learns of it. Unlike a real one, it loses no unsynced data, and ends a stall. It may be repeated. */
+  /** No peer learns of it. Unlike a real one, it ends a stall, and only its loop devices lose unsynced data. It may be repeated. */
   async cutPower(): Promise<void> {
-    if (!this.isOn) return;
+    if (this.#boot === undefined) return;
+    const { pid } = this.#boot;
     this.#boot = undefined;
     // A process that waits for a stalled disk can be neither frozen nor killed.
     await this.disk.resume();
     await this.cgroup.freeze();
     await this.links.remove();
+    await this.disk.crashLoopDevices(pid);
     await this.cgroup.empty();
+    await this.disk.detachLoopDevices();
   }
 
   /** In order, as `systemctl poweroff` does. */
