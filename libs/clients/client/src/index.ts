@@ -1,7 +1,7 @@
 export { createEventRecorder } from "./event-recorder.ts";
 export type { EventRecorder } from "./event-recorder.ts";
 export { createKubeClient, kubeClientFromFile } from "./kube-client.ts";
-export type { BalancedKubeClient, TransferResponse } from "./kube-client.ts";
+export type { BalancedKubeClient } from "./kube-client.ts";
 export { loadKubeconfig, parseKubeconfig, readKubeconfig, renderKubeconfig } from "./kubeconfig.ts";
 export type { ClusterAccess } from "./cluster-access.ts";
 export { startKubeconfigRelay } from "./kubeconfig-relay.ts";

@@ -24,7 +24,7 @@ import {
 } from "./tree-plan.ts";
 
 /** Listing more would take longer than a pod may be paused. */
-export const entriesMax = 500_000;
+const entriesMax = 500_000;
 /** The names for one `cp`, which keeps only the links among its own arguments. */
 const batchBytesMax = 500_000;
 /** A change in the same tick of the kernel's clock as a listing would leave its stamp as it is. */
