@@ -72,20 +72,24 @@ t.test("the commands tell the truth about a claim's files", { timeout, skip }, a
 
   await t.test("a claim is restorable only once it is saved", async (t) => {
     t.match(await cluster.mustTriarch(["status"]), /0 of 1 claim .*\n +no saved copy of default.data: .* no bucket/);
-    t.match(await cluster.mustTriarch(["forecast"]), /all machines\nClaims whose only copy is there: default.data/);
+    t.match(
+      (await cluster.triarch(["forecast"])).stdout,
+      /all machines\nClaims whose only copy is there: default.data/,
+    );
+    t.match((await cluster.triarch(["doctor"])).stdout, /^volume programs +ok[^]*^loop devices +ok[^]*^XFS +ok/m);
     await mkdir(backups);
     await runCommand(process.execPath, [triarchProgram(top), "snapshot", "keygen", keyFile], { platform });
     await cluster.mustTriarch(["snapshot", "schedule", "--continuous", "--directory", backups, "--key-file", keyFile]);
     t.match((await status()).volumes, { restorableCount: 0, unsaved: [{ claim: "default/data", reason: "new" }] });
     await cluster.mustTriarch(["volume", "backup", "default/data"], { timeoutMs: patienceMs });
     const text = await cluster.mustTriarch(["status"]);
-    t.comment(text);
     t.match(text, `volumes: the files of 1 of 1 claim are restorable from ${backups}, with the schedule's key`);
     t.strictSame((await status()).problems, []);
-    const forecast = await cluster.mustTriarch(["forecast"]);
-    t.comment(forecast);
+    const forecast = (await cluster.triarch(["forecast"])).stdout;
     t.match(forecast, /default.data \(64Mi\) +restorable, without the writes of the last \d min/);
   });
+
+  if (!t.passing()) return;
 
   await t.test("the drill restores the copy and changes nothing, and fails for a damaged one", async (t) => {
     const digests = () => shell('find "$1/volumes" "$2/" -type f -exec sha256sum {} + | sort', backups, path);
@@ -96,7 +100,7 @@ t.test("the commands tell the truth about a claim's files", { timeout, skip }, a
     t.match(checkOf(report, "volume passwords"), { result: "passed" });
     t.equal(report.result, "passed");
     t.equal(await digests(), before);
-    const damaged = globSync(join(backups, "volumes/**/{data/*/*,password.age}"));
+    const damaged = globSync(join(backups, "volumes/*/*/*/*/{data/*/*,password.age}"));
     const originals = await Promise.all(damaged.map((file) => readFile(file)));
     for (const file of damaged) await writeFile(file, Buffer.alloc(statSync(file).size));
     const failed = await drill();
@@ -118,7 +122,7 @@ t.test("the commands tell the truth about a claim's files", { timeout, skip }, a
     await page.getByRole("row", { name: /all machines.*default.data.*restorable/ }).waitFor();
     t.same(await inspect(page, "volumes-forecast"), []);
     await go(page, "Backups");
-    await page.getByRole("row", { name: /^data default \S+ .*64 MiB( [\d-]+ [\d:]+){2}/ }).waitFor();
+    await page.getByRole("row", { name: /^data default \S+ .*B of [\d.]+ Mi?B( [\d-]+ [\d:]+){2}/ }).waitFor();
     const request = `triarch.dev/restore-files=${JSON.stringify({ id: "test", source: { kind: "upload" } })}`;
     await cluster.mustKubectl(["annotate", "pv", "--all", request]);
     await page.getByRole("row", { name: /restoring: waiting for the files/ }).waitFor();

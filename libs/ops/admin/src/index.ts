@@ -48,7 +48,7 @@ export { describeCheck } from "./move/describe-check.ts";
 export { queryMembers } from "./status/members.ts";
 export { describeRoundTrips, longestDistanceMs } from "./status/round-trips.ts";
 export { confirmOff } from "./lifecycle/confirm-off.ts";
-export { type ClaimFacts, type LocalClaim } from "./volumes/claim-facts.ts";
+export type { ClaimFacts, LocalClaim } from "./volumes/claim-facts.ts";
 export { readClaimFacts } from "./volumes/read-claims.ts";
 export { backUpVolumes, type BackupOutcome } from "./volumes/backup-volumes.ts";
 export { listVolumes } from "./volumes/list-volumes.ts";

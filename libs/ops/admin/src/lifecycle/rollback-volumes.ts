@@ -25,7 +25,7 @@ export function volumeNotes(uses: readonly string[], cluster: ClusterObject | un
   const location = cluster?.status?.backup?.volumes?.location;
   return [
     uses.some((use) => use.includes(" in a pool ")) &&
-      `${version} neither mounts nor grows a pool, so the pods of a pooled volume wait after a reboot. Stay on this version, or copy each into a plain directory: docs/guides/upgrades.md#take-a-volume-out-of-its-pool`,
+      `${version} neither mounts nor grows a pool, so the pods of a pooled volume wait after a reboot. Do not delete it: stay on this version, or copy it into a plain directory: docs/guides/upgrades.md#take-a-volume-out-of-its-pool`,
     uses.some((use) => use.endsWith(" is pending")) &&
       `${version} serves no restore of files. Wait until \`triarch volume list\` shows none, or end one with \`kubectl annotate pv NAME ${fileRestore.requestAnnotation}-\`.`,
     location !== undefined &&
