@@ -15,6 +15,8 @@ export interface Step {
   readonly values?: Readonly<Record<string, string>>;
   /** What the reader types at a prompt. */
   readonly input?: string;
+  /** For a command that prompts only on a terminal. The machine needs `script`, of the package bsdutils. */
+  readonly hasTerminal?: boolean;
   /** False where the page's sample is of another situation than the test's. */
   readonly checksSample?: boolean;
 }
@@ -61,7 +63,11 @@ export class GuideReader {
       "[ $? = 0 ]",
       `{ declare -p ${[...variables, "PWD"].join(" ")}; echo 'cd "$PWD"'; } >>${this.#shellFile}`,
     ].join("\n");
-    const output = await host.machine.run(script, { input: step.input ?? "", timeoutMs: blockTimeoutMs });
+    const onTerminal = `script --quiet --return --command ${quoted([`bash -euo pipefail -c ${quoted([script])}`])} /dev/null`;
+    const output = await host.machine.run(step.hasTerminal === true ? onTerminal : script, {
+      input: step.input ?? "",
+      timeoutMs: blockTimeoutMs,
+    });
     const missing = step.checksSample === false ? [] : linesNotPrinted(sample, output);
     assert.deepEqual(missing, [], `${host.name}: ${commands}should print:\n${sample}but printed:\n${output}`);
     return output;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { localImage } from "@triarch/machine";
 import { commitFlags, copyContent, type ImageContent } from "../addons/images.ts";
 import { GuideReader } from "../docs/guide-reader.ts";
-import type { HostLab } from "./host-lab.ts";
+import type { HostLab, HostShape } from "./host-lab.ts";
 import { quoted, type LabHost } from "./lab-host.ts";
 
 const sharedFolder = "/srv/recipe";
@@ -35,8 +35,8 @@ export class Recipe {
   }
 
   /** A machine that has the package, and belongs to no cluster. */
-  addMachine(name: string, address: string): Promise<LabHost> {
-    return this.#lab.addHost(name, address, { prepare: (disk) => disk.share(this.folder, sharedFolder) });
+  addMachine(name: string, address: string, shape: HostShape = {}): Promise<LabHost> {
+    return this.#lab.addHost(name, address, { ...shape, prepare: (disk) => disk.share(this.folder, sharedFolder) });
   }
 
   /** Three servers. */

@@ -27,7 +27,12 @@ export function softwareOf({ topology: { runtime, firewall }, script }: Scenario
   return { runtime: runtime === "hollow" ? undefined : runtime, firewall, packages: [...hostPackages, "jq"] };
 }
 
-function stallsDisks({ rounds }: Scenario): boolean {
+function usesPools({ topology, script }: Scenario): boolean {
+  return topology.runtime !== "hollow" && script?.source.includes("triarch volume") === true;
+}
+
+function stallsDisks({ rounds, script }: Scenario): boolean {
+  if (script !== undefined) return script.source.includes("stalled-disk");
   return rounds.flat().some(({ kind, parameters }) => kind === "stalled-disk" || parameters["by"] === "link-and-disk");
 }
 
@@ -40,7 +45,9 @@ export async function createRealWorld(scenario: Scenario, results: string): Prom
   await mkdir(shared);
   const bucket = new RealBucket();
   if (usesBucket(scenario)) await bucket.start(lab);
-  const canStall = stallsDisks(scenario);
+  const hasLoopDevices = usesPools(scenario);
+  // A pool needs a disk, and not tmpfs.
+  const canStall = hasLoopDevices || stallsDisks(scenario);
   const prepare = async (disk: Disk): Promise<void> => {
     await prepareDisks(disk, canStall);
     await bucket.storeCredentials(disk);
@@ -66,7 +73,8 @@ export async function createRealWorld(scenario: Scenario, results: string): Prom
       assert(address !== undefined, "the subnet has an unused address");
       const logsFolder = join(results, name);
       await mkdir(logsFolder);
-      const host = await hosts.addHost(name, address, { ...softwareOf(scenario), version: "none", canStall, prepare });
+      const shape = { ...softwareOf(scenario), canStall, hasLoopDevices, prepare };
+      const host = await hosts.addHost(name, address, { ...shape, version: "none" });
       const machine = new RealMachine(host, { topology, logsFolder, canStall, packages: hosts.packages });
       machines.push(machine);
       await openFirewall(host, topology.firewall);

@@ -3,7 +3,15 @@ import { expect } from "../violation.ts";
 import type { Stage } from "./stage.ts";
 import { oneOf, onEach, type Act } from "./words.ts";
 
-const faults = ["power-cut", "hang", "partition", "full-disk", "unmounted-disk", "hung-runtime"] as const;
+const faults = [
+  "power-cut",
+  "hang",
+  "partition",
+  "full-disk",
+  "unmounted-disk",
+  "hung-runtime",
+  "stalled-disk",
+] as const;
 
 async function repair({ faults }: Stage, name: string): Promise<void> {
   const undo = faults.get(name);
@@ -20,10 +28,11 @@ export const faultActions: Readonly<Record<string, Act>> = {
     await host.machine.destroy();
   }),
 
-  inject: onEach(async (host, [kind], stage) => {
+  inject: onEach(async (host, [word], stage) => {
     expect(!stage.faults.has(host.name), `${host.name} already has a fault; repair it first`);
+    const kind = oneOf(word, faults);
     stage.site.impaired.add(host);
-    stage.faults.set(host.name, await host.inject({ kind: oneOf(kind, faults) }));
+    stage.faults.set(host.name, await host.inject(kind === "stalled-disk" ? { kind, path: "data" } : { kind }));
   }),
 
   repair: onEach(async (host, _words, stage) => {
