@@ -18,7 +18,10 @@ import { credentials, credentialsText, seaweedClient, startSeaweed } from "./sea
 import { adminClient, Caller, createVolume, recordOf, withoutVolumePrograms } from "./volume-callers.ts";
 
 t.setTimeout(400_000);
-if (withoutVolumePrograms) t.plan(0, withoutVolumePrograms);
+if (withoutVolumePrograms) {
+  t.plan(0, withoutVolumePrograms);
+  process.exit();
+}
 
 const basePort = 27_200;
 const cluster = await scratchCluster(t, basePort);

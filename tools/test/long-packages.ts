@@ -20,5 +20,4 @@ export const longPackages: readonly SystemPackage[] = [
   providing("rsyslogd", "rsyslog", "log shipping"),
   providing("/usr/lib/postgresql/15/bin/postgres", "postgresql-15", "CloudNativePG"),
   providing("sqlite3", "sqlite3", "points of a database"),
-  providing("age", "age", "backups without triarch"),
 ];

@@ -29,10 +29,12 @@ export const slowFiles: readonly string[] = [
   "libs/store/wal/test/{damage,fuzz}.test.ts",
 ];
 
-/** Of either tier. They replace their process, or measure all of its memory. */
+/** Of either tier, and not globs. They replace their process, or measure all of its memory. */
 export const ownProcessFiles: readonly string[] = [
   "libs/network/iptables/test/rule-set.test.ts",
-  "libs/node/volumes/test/{points,pool,restore}.test.ts",
+  "libs/node/volumes/test/points.test.ts",
+  "libs/node/volumes/test/pool.test.ts",
+  "libs/node/volumes/test/restore.test.ts",
   "libs/ops/admin/test/path-mtu.test.ts",
   "libs/ops/host/test/network-checks.test.ts",
   "libs/store/etcd-server/test/ballast.test.ts",

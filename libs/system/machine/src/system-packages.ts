@@ -106,6 +106,7 @@ export const testPackages: readonly SystemPackage[] = [
   { name: "wireguard-go", purpose: "WireGuard without the module", present: () => isOnPath("wireguard-go") },
   { name: "tcpdump", purpose: "captures between hosts", present: () => isOnPath("tcpdump") },
   { name: "attr", purpose: "extended attributes in volumes", present: () => isOnPath("setfattr") },
+  { name: "age", purpose: "backups without triarch", present: () => isOnPath("age") },
   { name: "btrfs-progs", purpose: "volumes on btrfs", present: () => isOnPath("mkfs.btrfs") },
   { name: "bzip2", purpose: "image archives", present: () => isOnPath("bzip2") },
   { name: "lz4", purpose: "image archives", present: () => isOnPath("lz4") },

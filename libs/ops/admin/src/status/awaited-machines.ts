@@ -40,7 +40,11 @@ export function holdersOf({ leases, nodes, nodeLeases }: Objects, nowMs: number)
     if (record === undefined) return [];
     const hasNode = isOfNode(record, byName.get(record.node));
     const { renewTime = "", leaseDurationSeconds = 0 } = nodeLeases.get(record.node)?.spec ?? {};
-    const isResponding = hasNode && Math.abs(nowMs - Date.parse(renewTime)) < leaseDurationSeconds * 1_000;
+    // A restore creates the record, and brings back a Lease that may not have expired yet.
+    const isOfThePast =
+      record.unknown !== undefined && Date.parse(renewTime) < Date.parse(lease.metadata?.creationTimestamp ?? "");
+    const isResponding =
+      hasNode && !isOfThePast && Math.abs(nowMs - Date.parse(renewTime)) < leaseDurationSeconds * 1_000;
     return [{ record, version: lease.metadata?.resourceVersion ?? "", hasNode, isResponding }];
   });
 }
