@@ -109,7 +109,7 @@ const folderOrders = {
     "machine",
     "controllers",
   ],
-  "libs/node/volumes": ["restore", "points", "pool", "restic", "programs"],
+  "libs/node/volumes": ["standby", "restore", "points", "pool", "restic", "programs"],
   "apps/kubelet": [
     "config",
     "server",

@@ -35,6 +35,7 @@ import { volumeDirectoryController } from "./controllers/volume-directories.ts";
 import { volumeMoveController } from "./controllers/volume-moves.ts";
 import { volumeSettingsController } from "./controllers/volume-settings.ts";
 import { localPathProvisioner } from "./controllers/local-path.ts";
+import { volumeStandbyController } from "./controllers/volume-standbys.ts";
 import { ephemeralVolumeController } from "./controllers/ephemeral-volume.ts";
 import { dnsServiceController } from "./controllers/dns-service.ts";
 import { serviceCidrController } from "./controllers/service-cidr.ts";
@@ -63,6 +64,7 @@ export const controllers: readonly ControllerEntry[] = [
   { account: "local-path-provisioner", build: volumeDirectoryController },
   { account: "local-path-provisioner", build: volumeMoveController },
   { account: "local-path-provisioner", build: volumeSettingsController },
+  { account: "local-path-provisioner", build: volumeStandbyController },
   { account: "persistent-volume-binder", build: volumeBinder },
   { account: "attachdetach-controller", build: attachDetachController },
   { account: "horizontal-pod-autoscaler", build: autoscalerController },

@@ -48,6 +48,8 @@ export interface ControllerOptions {
   readonly nodeMonitorGracePeriodMs: number;
   /** How long a machine is silent before its pods move. Absent: Kubernetes' timing applies. */
   readonly nodeFailoverMs?: number | undefined;
+  /** How far the standby of a local-path volume may be behind. Absent: only those that request one get one. */
+  readonly volumeStandbyMs?: number | undefined;
   /** The most finished pods that are kept. 0 or less: all. */
   readonly terminatedPodGcThreshold?: number | undefined;
   readonly evictionLimits?: EvictionLimits;

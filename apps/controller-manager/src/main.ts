@@ -32,6 +32,7 @@ interface Flags extends ComponentFlags, LeaderElectionFlags, EvictionLimits, Cre
   readonly rootCaFile?: string;
   readonly nodeMonitorGracePeriod: number;
   readonly nodeFailover?: number;
+  readonly volumeStandby?: number;
   readonly horizontalPodAutoscalerSyncPeriod: number;
   readonly horizontalPodAutoscalerDownscaleStabilization: number;
   readonly terminatedPodGcThreshold?: number;
@@ -73,6 +74,7 @@ function managerCommand(platform: Platform): Command {
       "move the pods of a machine that is silent this long (default: off)",
       durationFlag,
     )
+    .option("--volume-standby <duration>", "how far a local-path volume's standby may lag (default: off)", durationFlag)
     .option("--node-eviction-rate <rate>", "failed nodes per second to evict pods from, per zone", numberFlag, 0.1)
     .option("--secondary-node-eviction-rate <rate>", "eviction rate in a large unhealthy zone", numberFlag, 0.01)
     .option("--large-cluster-size-threshold <nodes>", "unhealthy zones up to this size stop evicting", numberFlag, 50)
@@ -106,6 +108,7 @@ async function controllerOptions(platform: Platform, flags: Flags): Promise<Cont
     clusterCidr: flags.clusterCidr,
     nodeMonitorGracePeriodMs: flags.nodeMonitorGracePeriod,
     nodeFailoverMs: flags.nodeFailover,
+    volumeStandbyMs: flags.volumeStandby,
     evictionLimits: flags,
     autoscalerSyncPeriodMs: flags.horizontalPodAutoscalerSyncPeriod,
     autoscalerDownscaleStabilizationMs: flags.horizontalPodAutoscalerDownscaleStabilization,

@@ -26,6 +26,7 @@ import { serveEndpoints } from "./server/endpoints.ts";
 import { podResourcesHandlers } from "./server/pod-resources-api.ts";
 import { PodsApi } from "./server/pods-api.ts";
 import { SocketApi } from "./server/socket-api.ts";
+import { departureGuard } from "./copies/standby/departures.ts";
 import { mirrorOf, StaticPods } from "./static/static-pods.ts";
 import { claimNamesWriter } from "./volumes/claim-names.ts";
 import { IsolatedFiles } from "./volumes/isolation/isolated-files.ts";
@@ -66,7 +67,16 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
 
   const isolatedFiles = new IsolatedFiles(platform, { clock, timers: platform.timers });
   resources.defer(() => isolatedFiles.close());
-  const reporter = new StatusReporter(platform, { client, logger, mirrorOf: (pod) => mirrorOf(pods.lister, pod) });
+  const reporter = new StatusReporter(platform, {
+    client,
+    logger,
+    mirrorOf: (pod) => mirrorOf(pods.lister, pod),
+    mustStay: departureGuard({
+      clock,
+      node: () => nodes.lister.get(nodeName),
+      volumeOf: (claim) => volumes.lister.byIndex("claim", claim)[0],
+    }),
+  });
   const { context, agent, handlers, thresholds, deletedVolumes, localVolumes } = await assemble(platform, options, {
     nodes,
     persistentVolumes: volumes,

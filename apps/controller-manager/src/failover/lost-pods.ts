@@ -1,6 +1,6 @@
 // The pods of a lost machine, and the two ways in which they leave it.
 import { tolerates, type Node, type PersistentVolume, type Pod, type PodSpec } from "@triarch/apimachinery";
-import { type KubeObject, type Lister, objectKey, type ResourceRef, resourceRefs, splitKey } from "@triarch/client";
+import { type Lister, objectKey, resourceRefs, splitKey } from "@triarch/client";
 import {
   claimKey,
   claimsOf,
@@ -18,6 +18,7 @@ import { canRunElsewhere, isPinnedByName } from "@triarch/scheduling";
 import { nodeIndex, nowOf, referenceTo, type ControllerContext } from "../controller.ts";
 import { ignore } from "../toolkit/errors.ts";
 import { markNotReady } from "../toolkit/pod-readiness.ts";
+import { podTemplates } from "../toolkit/pod-templates.ts";
 
 export interface PodsByMobility extends Readonly<
   Record<Extract<Mobility, "replaced" | "fenced" | "local">, readonly Pod[]>
@@ -28,16 +29,6 @@ export interface PodsByMobility extends Readonly<
   readonly tied: ReadonlySet<Pod>;
 }
 
-interface Owner extends KubeObject {
-  readonly spec?: { readonly template?: { readonly spec?: PodSpec } };
-}
-
-const ownerRefs: readonly ResourceRef[] = [
-  resourceRefs.replicaSets,
-  resourceRefs.statefulSets,
-  resourceRefs.jobs,
-  resourceRefs.replicationControllers,
-];
 const disruption = { reason: disruptionReason, message: "The pod's machine is lost" } as const;
 export const unreachableKey = "node.kubernetes.io/unreachable";
 
@@ -46,7 +37,7 @@ export class LostPods {
   readonly #pods: Lister<Pod>;
   readonly #nodes: Lister<Node>;
   readonly #volumesOf: (claim: string) => readonly PersistentVolume[];
-  readonly #owners: ReadonlyMap<string, Lister<Owner>>;
+  readonly #templateOf: (pod: Pod) => PodSpec | undefined;
   readonly #recorder: ReturnType<ControllerContext["recorder"]>;
 
   constructor(context: ControllerContext) {
@@ -60,7 +51,7 @@ export class LostPods {
       ({ spec, status }) =>
         spec?.claimRef === undefined || status?.phase !== "Bound" ? [] : [claimKey(spec.claimRef)],
     );
-    this.#owners = new Map(ownerRefs.map((ref) => [ref.kind, informers.get<Owner>(ref).lister]));
+    this.#templateOf = podTemplates(informers);
     this.#recorder = context.recorder("node-controller");
   }
 
@@ -120,11 +111,6 @@ export class LostPods {
   /** For a pod that is fenced in place. As in `move`, a kubelet that claims the pod first makes the write fail. */
   markStopped(pod: Pod): Promise<void> {
     return markNotReady(this.#context, this.#recorder, pod, { resourceVersion: pod.metadata?.resourceVersion });
-  }
-
-  #templateOf(pod: Pod): PodSpec | undefined {
-    const { kind = "", name } = controllerOf(pod) ?? {};
-    return this.#owners.get(kind)?.get(`${pod.metadata?.namespace}/${name}`)?.spec?.template?.spec;
   }
 
   #canRunElsewhere(pod: Pod, node: Node): boolean {

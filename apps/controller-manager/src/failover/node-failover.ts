@@ -112,7 +112,7 @@ export function nodeFailoverController(context: ControllerContext): Controller {
     const stillReady = [...pods.fenced.filter(isFencedInPlace), ...inPlace].filter(isReady);
     const marking = stillReady.filter((pod) => hasStopped(pod) && !moving.includes(pod));
     const isProven = ({ uid, isFenced }: HeldPod): boolean =>
-      moving.some((pod) => uidOf(pod) === uid) ||
+      [...moving, ...pods.fenced.filter(hasStopped)].some((pod) => uidOf(pod) === uid) ||
       (isFenced && proof.kind === "fenced" && proof.commitment?.kept.includes(uid) === false);
     const releases = records.of(node).map((cached) => ({ cached, proven: cached.record.pods.filter(isProven) }));
     const released = releases.flatMap(({ proven }) => proven);

@@ -36,7 +36,6 @@ const plainReason = "it is a plain directory";
 export class Backups {
   readonly #context: CopiesContext;
   readonly #states = new WeakMap<KeptVolume, BackupState>();
-  readonly #captures = new Slots(2);
   readonly #saves: Slots;
 
   constructor(context: CopiesContext) {
@@ -81,7 +80,7 @@ export class Backups {
   #capture(kept: KeptVolume, isRequested: boolean): Promise<Omit<BackupResult, "saved">> {
     const { platform, logger } = this.#context;
     const { signal } = kept;
-    return this.#captures.run(kept.namespace, signal, async () => {
+    return this.#context.captures.run(kept.namespace, signal, async () => {
       // A volume of the same pod may have taken this one along meanwhile.
       if (!isRequested && captureDueAtMs(this.#stateOf(kept), this.#scheduleOf(kept)) > platform.clock.nowMs())
         return {};

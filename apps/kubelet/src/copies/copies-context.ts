@@ -9,6 +9,7 @@ import type { VolumeManager } from "../volumes/volume-manager.ts";
 import type { VolumePools } from "../volumes/volume-pools.ts";
 import type { VolumeRoots } from "../volumes/volume-roots.ts";
 import type { KeptVolume } from "./kept-volume.ts";
+import type { Slots } from "./slots.ts";
 
 export interface CopiesOptions extends Pick<PodContext, "platform" | "logger" | "cgroups" | "pauses"> {
   readonly nodeName: string;
@@ -26,8 +27,12 @@ export interface CopiesOptions extends Pick<PodContext, "platform" | "logger" | 
 export interface CopiesContext extends CopiesOptions {
   /** By the name of the PersistentVolume. */
   readonly kept: ReadonlyMap<string, KeptVolume>;
+  /** A volume has one folder for its captures. */
+  readonly captures: Slots;
   /** Something has changed that the report or the schedule may depend on. */
   readonly changed: () => void;
+  /** The root of the files that the node has set aside at that time. @throws VolumeError "notFound" */
+  readonly asideOf: (volume: string, atMs: number) => string;
   /** Finds the volume's directory and points again. @throws PoolError | HungPathError */
   readonly locate: (kept: KeptVolume) => Promise<void>;
 }

@@ -12,6 +12,7 @@ export class KeptVolume {
   pointCurrentAtMs: number | undefined;
   usedBytes: number | undefined;
   restore: RestoreProgress | undefined;
+  holding: Pick<VolumeReport, "generation" | "lineage" | "stoppedFor" | "arrivedFor" | "failedFor" | "failure"> = {};
   readonly problems = new Map<VolumeProblemCode, string>();
   /** The kinds of periodic job that are queued or running. */
   readonly jobs = new Set<string>();
@@ -84,6 +85,7 @@ export class KeptVolume {
       pointCurrentAtMs: this.points[0] && Math.max(this.points[0], this.pointCurrentAtMs ?? 0),
       problems: problems.length === 0 ? undefined : problems,
       restore: this.restore,
+      ...this.holding,
     };
   }
 }

@@ -37,6 +37,9 @@ export class RestoreSources {
     switch (source.kind) {
       case "point":
         return this.#fromPoint(source, job);
+      case "aside":
+        await job.staging.copyFrom(this.#context.asideOf(source.volume, source.atMs));
+        return source.atMs;
       case "backup":
         // Only administrators restore, so the volumes of one namespace need not take turns.
         return this.#downloads.run(kept.name, job.signal, () => this.#fromBackup(source, job));

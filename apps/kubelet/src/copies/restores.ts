@@ -163,7 +163,7 @@ export class Restores {
     const { localVolumes, roots, pools } = this.#context;
     // A new claim may get a part of another volume. With a part of their own, the pods would start without the rest.
     const isOfAnother =
-      (source.kind === "point" && source.volume !== volume.metadata?.name) ||
+      ("volume" in source && source.volume !== volume.metadata?.name) ||
       (source.kind === "backup" && source.repository !== repositoryOf(volume));
     if ((path !== undefined && !isOfAnother) || source.kind === "replaced")
       throw new VolumeError("invalid", "the volume has no directory; restore all of it, or the path to your own disk");

@@ -32,7 +32,7 @@ export class Upkeep {
     this.#context = context;
   }
 
-  /** @param isWriting a restore is writing to some root */
+  /** @param isWriting a restore or a standby is writing to some root */
   advance(isWriting: boolean): void {
     const { pools, kept, logger } = this.#context;
     const byRoot = Map.groupBy(kept.values(), ({ home }) => home?.root);

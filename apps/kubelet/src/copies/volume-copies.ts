@@ -1,6 +1,14 @@
 // The points, backups and restores of this node's volumes. Their code is loaded with the node's first volume.
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { localPathNode, volumeCopies, type NodeVolumeReport } from "@triarch/apimachinery";
+import {
+  copyReportAnnotation,
+  holdingOf,
+  localPathNode,
+  volumeCopies,
+  type CopyReport,
+  type NodeVolumeReport,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
 import { SerialTask } from "../model/serial-task.ts";
@@ -8,17 +16,17 @@ import type { CopiesOptions } from "./copies-context.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
 
 /** Between two writes of the Node, during which changes of the report are gathered. */
-const reportGapMs = 250;
+const reportGapMs = 100;
 const retryMs = 5_000;
-/** Half of what all annotations of an object may take. */
-const reportLengthMax = 128 * 1024;
+/** Of each of the two. All annotations of an object may take 256 KiB. */
+const reportLengthMax = 96 * 1024;
 const requestsMax = 64;
 
 export class VolumeCopies {
   readonly #options: CopiesOptions;
   readonly #writes: SerialTask;
   #keeper: Promise<VolumeKeeper> | undefined;
-  #report: string | undefined;
+  #annotations: Readonly<Record<string, string>> = {};
   #requestCount = 0;
   #isClosed = false;
 
@@ -35,12 +43,16 @@ export class VolumeCopies {
   /** The informers must have synced. */
   start(): void {
     const { persistentVolumes, nodes, nodeName, pools } = this.#options;
-    const hasOwn = persistentVolumes.lister.list().some((volume) => localPathNode(volume) === nodeName);
-    if (hasOwn || pools.roots().length > 0) this.#wake();
-    else this.#setReport({});
+    // Any node may have had a volume that has moved.
+    const mayConcern = (volume: PersistentVolume): boolean => {
+      const { generation = 0, keepers = [] } = holdingOf(volume) ?? {};
+      return localPathNode(volume) === nodeName || keepers.includes(nodeName) || generation > 0;
+    };
+    if (persistentVolumes.lister.list().some(mayConcern) || pools.roots().length > 0) this.#wake();
+    else this.#setReport({}, []);
     persistentVolumes.onChange((event) => {
       const versions = event.type === "updated" ? [event.object, event.previous] : [event.object];
-      if (versions.some((volume) => localPathNode(volume) === nodeName)) this.#wake();
+      if (this.#keeper !== undefined || versions.some(mayConcern)) this.#wake();
     });
     // A restore brings back an earlier report.
     nodes.onChange(() => this.#writes.request());
@@ -66,29 +78,37 @@ export class VolumeCopies {
   #wake(): void {
     if (this.#isClosed) return;
     this.#keeper ??= import("./volume-keeper.ts").then(
-      ({ VolumeKeeper }) => new VolumeKeeper(this.#options, (report) => this.#setReport(report)),
+      ({ VolumeKeeper }) => new VolumeKeeper(this.#options, (volumes, copies) => this.#setReport(volumes, copies)),
     );
     void this.#keeper.then((keeper) => keeper.changed());
   }
 
-  #setReport(report: NodeVolumeReport): void {
+  #setReport(report: NodeVolumeReport, copies: readonly CopyReport[] | undefined): void {
     // A command waits for each restore, so those come first if not all fit.
     const entries = Object.entries(report).sort(
       ([, left], [, right]) => Number(!left.restore) - Number(!right.restore),
     );
-    let length = 0;
-    const fitting = entries.filter((entry) => (length += JSON.stringify(entry).length) <= reportLengthMax);
-    this.#report = JSON.stringify(Object.fromEntries(fitting));
+    this.#annotations = {
+      [volumeCopies.reportAnnotation]: JSON.stringify(Object.fromEntries(fitting(entries))),
+      ...(copies !== undefined && { [copyReportAnnotation]: JSON.stringify({ copies: fitting(copies) }) }),
+    };
     this.#writes.request();
   }
 
   async #write(): Promise<undefined> {
     const { client, nodes, nodeName, platform } = this.#options;
     const node = nodes.lister.get(nodeName);
-    const key = volumeCopies.reportAnnotation;
-    if (this.#report === undefined || node === undefined || node.metadata?.annotations?.[key] === this.#report) return;
-    const metadata = { annotations: { [key]: this.#report } };
+    const changes = Object.entries(this.#annotations).filter(
+      ([key, text]) => node?.metadata?.annotations?.[key] !== text,
+    );
+    if (node === undefined || changes.length === 0) return;
+    const metadata = { annotations: Object.fromEntries(changes) };
     await client.patch(resourceRefs.nodes, { name: nodeName }, { metadata }, { type: "merge" });
     await platform.timers.sleep(reportGapMs, { ref: false });
   }
+}
+
+function fitting<T>(entries: readonly T[]): readonly T[] {
+  let length = 0;
+  return entries.filter((entry) => (length += JSON.stringify(entry).length) <= reportLengthMax);
 }

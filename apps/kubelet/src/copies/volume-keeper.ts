@@ -1,42 +1,70 @@
 // Follows this node's local-path volumes, and starts the work on their copies. A round waits for no disk.
 import { dirname, join } from "node:path";
 import { isFileName, messageOf } from "@triarch/base";
-import { localPathNode, reclaimingNode, type NodeVolumeReport, type PersistentVolume } from "@triarch/apimachinery";
+import {
+  holdingOf,
+  localPathNode,
+  reclaimingNode,
+  type CopyReport,
+  type NodeVolumeReport,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
 import { discard, shortageOf, timesIn, VolumeError, type Shortage } from "@triarch/volumes";
 import { SerialTask } from "../model/serial-task.ts";
+import { Handovers } from "./standby/handovers.ts";
+import { Leftovers } from "./standby/leftovers.ts";
+import { Offers } from "./standby/offers.ts";
+import { Shelves } from "./standby/shelves.ts";
+import { Standbys } from "./standby/standbys.ts";
 import { PoolError } from "../volumes/volume-pools.ts";
 import { Backups } from "./backups.ts";
 import type { CopiesContext, CopiesOptions } from "./copies-context.ts";
 import { KeptVolume } from "./kept-volume.ts";
 import { Restores } from "./restores.ts";
+import { Slots } from "./slots.ts";
 import { Upkeep } from "./upkeep.ts";
 
 const restMsMax = 60_000;
 const stepTimeoutMs = 60_000;
 
+/** `copies` is undefined until the node's disks have been read. */
+export type OnReport = (volumes: NodeVolumeReport, copies: readonly CopyReport[] | undefined) => void;
+
 export class VolumeKeeper {
   readonly context: CopiesContext;
   readonly backups: Backups;
   readonly restores: Restores;
+  readonly shelves: Shelves;
+  readonly leftovers: Leftovers;
+  readonly offers: Offers;
+  readonly #handovers: Handovers;
+  readonly #standbys: Standbys;
   readonly #kept = new Map<string, KeptVolume>();
   readonly #upkeep: Upkeep;
   readonly #rounds: SerialTask;
-  readonly #onReport: (report: NodeVolumeReport) => void;
+  readonly #onReport: OnReport;
   /** The version of each volume, and the time, at which its directory was last looked for. */
   readonly #inspected = new WeakMap<KeptVolume, { readonly volume: PersistentVolume; readonly atMs: number }>();
 
-  constructor(options: CopiesOptions, onReport: (report: NodeVolumeReport) => void) {
+  constructor(options: CopiesOptions, onReport: OnReport) {
     this.#onReport = onReport;
     this.#rounds = new SerialTask(options.platform.timers, () => Promise.resolve(this.#round()));
     this.context = {
       ...options,
       kept: this.#kept,
+      captures: new Slots(2),
       changed: () => this.changed(),
+      asideOf: (volume, atMs) => this.leftovers.aside(volume, atMs).home.data,
       locate: (kept) => this.#locate(kept),
     };
     this.backups = new Backups(this.context);
     this.restores = new Restores(this.context, (kept) => this.backups.restored(kept));
     this.#upkeep = new Upkeep(this.context);
+    this.shelves = new Shelves(this.context);
+    this.leftovers = new Leftovers(this.context, this.shelves);
+    this.#standbys = new Standbys(this.context, this.shelves);
+    this.#handovers = new Handovers(this.context, this.shelves);
+    this.offers = new Offers(this.context, this.shelves, this.#handovers);
     const shortages = new Map<string, Shortage | undefined>();
     options.pools.follow((root, { space }) => {
       const shortage = space && shortageOf(space);
@@ -51,6 +79,7 @@ export class VolumeKeeper {
 
   close(): void {
     void this.#rounds.close();
+    this.#standbys.close();
     for (const kept of this.#kept.values()) this.#stop(kept, "the kubelet is stopping");
   }
 
@@ -59,14 +88,23 @@ export class VolumeKeeper {
     this.#follow();
     let dueAtMs = Infinity;
     for (const kept of this.#kept.values()) {
+      this.#handovers.advance(kept);
+      if (holdingOf(kept.volume)?.handover?.phase === "arriving") continue;
       this.#inspectIfDue(kept);
       const isBound = kept.volume.status?.phase === "Bound";
       if (isBound && kept.home !== undefined) dueAtMs = Math.min(dueAtMs, this.backups.advance(kept));
     }
     const volumes = [...this.#kept.values()];
-    this.#upkeep.advance(volumes.some((kept) => this.restores.isActive(kept) || kept.jobs.has("verify")));
-    this.#onReport(Object.fromEntries(volumes.map((kept) => [kept.name, kept.report()])));
-    return Math.max(1, Math.min(restMsMax, dueAtMs - clock.nowMs()));
+    this.leftovers.advance();
+    const { isKnown } = this.shelves;
+    const standbyRestMs = isKnown ? this.#standbys.advance() : Infinity;
+    const isRestoring = volumes.some((kept) => this.restores.isActive(kept) || kept.jobs.has("verify"));
+    this.#upkeep.advance(isRestoring || this.#standbys.isInUse);
+    this.#onReport(
+      Object.fromEntries(volumes.map((kept) => [kept.name, kept.report()])),
+      isKnown ? [...this.#standbys.reports(), ...this.leftovers.reports()] : undefined,
+    );
+    return Math.max(1, Math.min(restMsMax, standbyRestMs, dueAtMs - clock.nowMs()));
   }
 
   #follow(): void {
@@ -125,6 +163,7 @@ export class VolumeKeeper {
     const { platform, persistentVolumes, logger } = this.context;
     this.#kept.delete(kept.name);
     this.#stop(kept, "the volume was deleted or moved");
+    this.#handovers.release(kept);
     const { home } = kept;
     const isReleased = reclaimingNode(persistentVolumes.lister.get(kept.name) ?? {}) !== undefined;
     // A pooled volume's folder goes with its files.

@@ -1,9 +1,17 @@
 // The kubelet's side of `NodeVolumeAction` in @triarch/apimachinery. The caller is authorized.
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { timeText, volumePathOf, type JobLine, type VolumeDetails } from "@triarch/apimachinery";
+import {
+  changesPath,
+  holdingOf,
+  timeText,
+  volumePathOf,
+  type JobLine,
+  type VolumeDetails,
+} from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
-import { archivePoint, hasVolumeFailure, pointFolder, Switcher, VolumeError, type Home } from "@triarch/volumes";
+import { archiveFiles, hasVolumeFailure, pointFolder, Switcher, VolumeError, type Home } from "@triarch/volumes";
 import type { CopiesContext, OnStep } from "./copies-context.ts";
 import type { KeptVolume } from "./kept-volume.ts";
 import { verifyVolume } from "./verification.ts";
@@ -25,12 +33,22 @@ export async function serveVolumeRoute(
   response.once("close", () => gone.abort(new VolumeError("unavailable", "the caller has left")));
   response.setTimeout(silenceMsMax, () => response.destroy());
   try {
+    if (url.pathname === changesPath) return await keeper.offers.serve(url.searchParams, response, gone.signal);
+    if (action === "export-aside" || action === "discard-aside") {
+      const aside = keeper.leftovers.aside(name, Number(url.searchParams.get("atMs")));
+      if (action === "export-aside")
+        return await sendFiles(context, aside.home.data, url.searchParams, response, gone.signal);
+      await keeper.shelves.inTurn([name], () => keeper.shelves.remove(aside));
+      return void response.end();
+    }
     const kept = context.kept.get(name);
     if (kept === undefined) throw new VolumeError("notFound", `this node has no volume ${name}`);
     if (action === "upload") {
       await keeper.restores.upload(kept, url.searchParams.get("id") ?? "", request);
       return void response.end();
     }
+    if (holdingOf(kept.volume)?.handover?.phase === "arriving")
+      throw new VolumeError("notFound", "the volume is moving to this node; try again");
     if (!keeper.restores.isActive(kept)) await context.locate(kept);
     const { home } = kept;
     if (home === undefined) throw new VolumeError("notFound", "the volume has no directory; see `triarch status`");
@@ -58,17 +76,34 @@ async function detailsOf(
 }
 
 async function exportPoint(
-  { platform }: CopiesContext,
+  context: CopiesContext,
   { kept, home, query }: { readonly kept: KeptVolume; readonly home: Home; readonly query: URLSearchParams },
   response: ServerResponse,
   signal: AbortSignal,
 ): Promise<void> {
-  const [atMs, path] = [Number(query.get("atMs")), volumePathOf(query.get("path") ?? "")];
-  if (path === undefined) throw new VolumeError("invalid", 'a path in a volume has no ".."');
+  const atMs = Number(query.get("atMs"));
   if (!kept.points.includes(atMs))
     throw new VolumeError("notFound", `the node has no point of ${atMs >= 0 ? timeText(atMs) : "that time"}`);
   using _pin = kept.pin(atMs);
-  using tar = await archivePoint(platform, pointFolder(home, atMs), path, AbortSignal.any([signal, kept.signal]));
+  await sendFiles(
+    context,
+    join(pointFolder(home, atMs), "data"),
+    query,
+    response,
+    AbortSignal.any([signal, kept.signal]),
+  );
+}
+
+async function sendFiles(
+  { platform }: CopiesContext,
+  root: string,
+  query: URLSearchParams,
+  response: ServerResponse,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = volumePathOf(query.get("path") ?? "");
+  if (path === undefined) throw new VolumeError("invalid", 'a path in a volume has no ".."');
+  using tar = await archiveFiles(platform, root, path, signal);
   response.writeHead(200, { "content-type": "application/x-tar" });
   // The response ends only if the archive is whole.
   await pipeline(tar.stdout, response, { end: false });

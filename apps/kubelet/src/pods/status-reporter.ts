@@ -16,6 +16,7 @@ interface Report {
 }
 
 const inFlightMax = 8;
+const stayPollMs = 50;
 /** A restore takes a pod's version back, and a response from before it would then count as newer for ever. */
 const responseAgeMsMax = 10_000;
 
@@ -24,6 +25,8 @@ export interface StatusReporterOptions {
   readonly logger: Logger;
   /** The API object that shows a static pod. */
   readonly mirrorOf: (pod: Pod) => Pod | undefined;
+  /** Whether a pod that has ended must stay in the API for now. */
+  readonly mustStay?: (pod: Pod) => boolean;
 }
 
 export class StatusReporter {
@@ -101,7 +104,8 @@ export class StatusReporter {
       }
       const { deletionGracePeriodSeconds, finalizers = [] } = stored.metadata ?? {};
       const awaitsFinalizers = deletionGracePeriodSeconds === 0 && finalizers.length > 0;
-      if (thenDelete && !awaitsFinalizers) {
+      if (thenDelete && this.#options.mustStay?.(stored) === true) this.#queue.addAfter(uid, stayPollMs);
+      else if (thenDelete && !awaitsFinalizers) {
         await client.delete(resourceRefs.pods, key, { gracePeriodSeconds: 0, preconditions: { uid } });
       }
       this.#queue.forget(uid);

@@ -4,6 +4,7 @@
 import {
   directoryStateOf,
   folderOfVolume,
+  holdingOf,
   localPath,
   localPathNode,
   reclaimingNode,
@@ -91,6 +92,8 @@ async function reconcile(options: ReclaimerOptions): Promise<boolean> {
   });
   const follow = async (cached: PersistentVolume): Promise<void> => {
     const { name = "", uid, annotations } = cached.metadata ?? {};
+    // It is neither found nor missing yet.
+    if (holdingOf(cached)?.handover?.phase === "arriving") return;
     if (reclaimingNode(cached) === undefined) {
       const data = await inspect(localVolumes, cached, logger);
       const isAwaited = directoryStateOf(cached) !== "expected" || annotations?.[localPath.restoreAnnotation];

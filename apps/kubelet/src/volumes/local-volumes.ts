@@ -7,6 +7,7 @@ import {
   fileRestoreOf,
   folderOfVolume,
   homeNameOfLink,
+  isChangingHands,
   localPath,
   localPathNode,
   switchMarkOf,
@@ -35,6 +36,8 @@ const withdrawalDelaysMs = [25, 50, 100, 200, 400, 800, 1_600, 3_200];
 export class LocalVolumes {
   /** The claims whose files a restore is about to replace, as `namespace/name`. No container may use them. */
   readonly withdrawnClaims = new Set<string>();
+  /** The claims that are about to move to another node. No further pod may use them. */
+  readonly closedClaims = new Set<string>();
   readonly #platform: Platform;
   readonly #options: LocalVolumesOptions;
   readonly #serially = serialQueue();
@@ -76,6 +79,8 @@ export class LocalVolumes {
     let volume = given;
     for (const delayMs of withdrawalDelaysMs) {
       const { namespace, name } = volume.spec?.claimRef ?? {};
+      if (isChangingHands(volume) || this.closedClaims.has(`${namespace}/${name}`))
+        throw new ConfigError("the claim is moving to another node");
       if (this.withdrawnClaims.has(`${namespace}/${name}`) || (await this.isSwitching(path)))
         throw new ConfigError("a restore is replacing the claim's files");
       if ((await this.inspect(volume)) === "missing") {

@@ -90,9 +90,13 @@ export class VolumeRoots {
     return this.#deletedIn(root).restore(volume);
   }
 
+  async all(): Promise<readonly string[]> {
+    return [this.#ownRoot, ...(await this.#linkedRoots())];
+  }
+
   /** Running pods write to them, so they must grow also while the API is unreachable. It waits for none. */
   async openPools(): Promise<void> {
-    for (const root of [this.#ownRoot, ...(await this.#linkedRoots())]) {
+    for (const root of await this.all()) {
       // A pool that fails is logged, and tried again.
       this.#pools?.open(root).catch(() => undefined);
     }

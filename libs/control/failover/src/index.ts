@@ -60,6 +60,7 @@ export {
   holderLease,
   holderLeaseKey,
   holderRecordOf,
+  mayRunWith,
   isEmpty,
   isOfNode,
   podKeyOf,

@@ -1,6 +1,13 @@
 // What happens to a pod whose machine is lost. The kubelet and the controller must agree on it.
 // Whether a pod can run elsewhere (`mobilityOf`) is independent of whether it may run twice (`mayRunTwice`).
-import { tolerates, type PersistentVolume, type Pod, type Taint, type Toleration } from "@triarch/apimachinery";
+import {
+  holdingOf,
+  tolerates,
+  type PersistentVolume,
+  type Pod,
+  type Taint,
+  type Toleration,
+} from "@triarch/apimachinery";
 
 export type Mobility =
   /** It is replaced at once, and may run twice for a while. */
@@ -129,8 +136,10 @@ function writesToHostPath({ spec }: Pod): boolean {
   });
 }
 
-/** The CSI drivers of local disks tie a volume to its node by name. */
-export function isOnMachine({ spec }: PersistentVolume, nodeName: string): boolean {
+/** The CSI drivers of local disks tie a volume to its node by name. One whose standby takes over by itself is not tied. */
+export function isOnMachine(volume: PersistentVolume, nodeName: string): boolean {
+  const { spec } = volume;
+  if (holdingOf(volume)?.promoteWithinMs !== undefined) return false;
   if (spec?.hostPath !== undefined || spec?.local !== undefined) return true;
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const requirements = terms.flatMap(({ matchExpressions = [], matchFields = [] }) => [

@@ -75,3 +75,7 @@ export { noticesOf } from "./notices/notices.ts";
 export { deviceEvictions, evictionConditionType, ruleCondition } from "./device-taints.ts";
 export type { DeviceEviction } from "./device-taints.ts";
 export { isDoneWithClaims, planClaimRelease, planPodClaims } from "./resource-claims.ts";
+export { groupsOf, type HoldingFacts, type VolumeWrite } from "./standby/holding-facts.ts";
+export { planHoldings } from "./standby/holdings.ts";
+export { promotionOf, type Promotion } from "./standby/promotion.ts";
+export { standbySettingWarnings } from "./standby/standby-settings.ts";

@@ -7,9 +7,9 @@
 import {
   fileRestoreOf,
   formerNodeAnnotation,
+  holdingOf,
   isReady,
   localPathNode,
-  matchesOnce,
   missingPartOf,
   parseTime,
   placedOn,
@@ -17,7 +17,6 @@ import {
   repositoryOf,
   restoreOutcomeOf,
   storageClassOf,
-  tolerates,
   unusableFolderOn,
   withFileRestore,
   withVolumeAnnotations,
@@ -26,10 +25,10 @@ import {
   type Pod,
   type StorageClass,
 } from "@triarch/apimachinery";
-import { selectsNode } from "@triarch/scheduling";
 import { isBeingDeleted } from "./objects.ts";
 import { hasEnded } from "./pod-garbage.ts";
 import { claimNamesOf } from "./storage-protection.ts";
+import { accepts, allowsTopology, antiAffinityOf, byName, claimKeyOf, repels, takesVolumes } from "./volume-fit.ts";
 import { nameOf } from "./workload.ts";
 
 export interface MoveFacts {
@@ -54,7 +53,8 @@ export const nodesSettleMs = 10_000;
 export function awaitsBackup(volume: PersistentVolume): boolean {
   const request = fileRestoreOf(volume);
   const isInUse = volume.status?.phase !== "Released" && !isBeingDeleted(volume);
-  return typeof request === "object" && request.source.kind === "backup" && isInUse && !!localPathNode(volume);
+  const isSettled = !!localPathNode(volume) && holdingOf(volume)?.handover === undefined;
+  return typeof request === "object" && request.source.kind === "backup" && isInUse && isSettled;
 }
 
 /** A volume without a move has to wait. The result does not depend on the order of the lists. */
@@ -172,54 +172,6 @@ class Placement {
   }
 }
 
-function takesVolumes(node: Node): boolean {
-  return isReady(node) && node.spec?.unschedulable !== true && !isBeingDeleted(node) && reportsVolumes(node);
-}
-
-function accepts({ spec = { containers: [] } }: Pod, node: Node): boolean {
-  const barring = (node.spec?.taints ?? []).filter(({ effect }) => effect !== "PreferNoSchedule");
-  return (
-    selectsNode({ spec }, { name: nameOf(node), labels: node.metadata?.labels ?? {} }) &&
-    barring.every((taint) => tolerates(spec.tolerations ?? [], taint))
-  );
-}
-
-function allowsTopology(storageClass: StorageClass | undefined, { metadata }: Node): boolean {
-  const terms = storageClass?.allowedTopologies ?? [];
-  return (
-    terms.length === 0 ||
-    terms.some(({ matchLabelExpressions = [] }) =>
-      matchLabelExpressions.every(({ key, values }) => values.some((value) => value === metadata?.labels?.[key])),
-    )
-  );
-}
-
-function antiAffinityOf({ spec }: Pod) {
-  return spec?.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-}
-
-/** A selector of namespaces is taken to select all. */
-function repels(pod: Pod, node: Node, other: Pod, otherNode: Node): boolean {
-  return antiAffinityOf(pod).some(({ topologyKey, labelSelector, namespaces = [], namespaceSelector }) => {
-    const domain = node.metadata?.labels?.[topologyKey];
-    const named: readonly (string | undefined)[] = namespaces.length > 0 ? namespaces : [pod.metadata?.namespace];
-    return (
-      domain !== undefined &&
-      domain === otherNode.metadata?.labels?.[topologyKey] &&
-      (namespaceSelector !== undefined || named.includes(other.metadata?.namespace)) &&
-      matchesOnce(labelSelector, other.metadata?.labels ?? {})
-    );
-  });
-}
-
 function readySinceMs({ status }: Node): number {
   return parseTime(status?.conditions?.find(({ type }) => type === "Ready")?.lastTransitionTime ?? "") ?? -Infinity;
-}
-
-function claimKeyOf({ spec }: PersistentVolume): string {
-  return `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`;
-}
-
-function byName(left: Node | PersistentVolume, right: Node | PersistentVolume): number {
-  return nameOf(left) < nameOf(right) ? -1 : 1;
 }

@@ -133,3 +133,5 @@ export * from "./volumes/file-restore.ts";
 export * from "./volumes/volume-routes.ts";
 export * from "./volumes/volume-pool.ts";
 export * from "./volumes/volume-changes.ts";
+export * from "./volumes/volume-holding.ts";
+export * from "./volumes/standby-report.ts";

@@ -1,6 +1,6 @@
 export { capture, type Capture } from "./points/capture.ts";
 export { whilePaused } from "./points/pause.ts";
-export { archivePoint, compareTrees, pointFolder } from "./points/reading.ts";
+export { archiveFiles, compareTrees, pointFolder } from "./points/reading.ts";
 export { expiredPoints } from "./points/retention.ts";
 export { createData, discard, plainHome, pooledHome, publish, timesIn, type Home } from "./pool/home.ts";
 export { Pool } from "./pool/pool.ts";
@@ -13,3 +13,7 @@ export { Repository, type RepositoryClient } from "./restic/repository.ts";
 export { findRestic, runRestic } from "./restic/restic.ts";
 export { Staging } from "./restore/staging.ts";
 export { Switcher, type Replaced, type Switch } from "./restore/switch.ts";
+export { readRecord, writeRecord, type CopyRecord, type Update } from "./standby/copy-record.ts";
+export { Inbox } from "./standby/inbox.ts";
+export { dropClones, isUnchangedSince, Outbox, type Changes, type ChangeSource } from "./standby/outbox.ts";
+export { addStandby, listShelf, moveShelved, removeShelved, type Place, type Shelved } from "./standby/shelf.ts";

@@ -23,6 +23,7 @@ export {
   isCertificateName,
   isDnsName,
   mergeSettings,
+  newClusterSettings,
   parseSettings,
   requireFiles,
   settingsFromFlags,

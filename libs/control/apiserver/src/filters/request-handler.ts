@@ -1,6 +1,13 @@
 // The filter chain: authentication, audit, impersonation, flow control, authorization. Measures and logs each request once.
 import type { ServedRelease } from "@triarch/api";
-import { failure, type FailureStatus, internalError, StatusError, unauthorized } from "@triarch/apimachinery";
+import {
+  failure,
+  type FailureStatus,
+  internalError,
+  standbyPath,
+  StatusError,
+  unauthorized,
+} from "@triarch/apimachinery";
 import { nodeNameOf, type RequestAttributes, type UserInfo } from "@triarch/auth";
 import type { Clock } from "@triarch/base";
 import { holderReportPath } from "@triarch/failover";
@@ -17,6 +24,7 @@ import { impersonate } from "../identity/impersonation.ts";
 import { wantedUser } from "../identity/impersonation-headers.ts";
 import { rejectionOf } from "../identity/rejection.ts";
 import { StorageError } from "@triarch/api-storage";
+import { StandbyChanges } from "../handlers/standby-changes.ts";
 import { isExtensionPath, type RouteExtension } from "../request/extension.ts";
 import type { ApiResponse, ApiRequest } from "../request/response.ts";
 import { failureResponse } from "../codec/encode.ts";
@@ -48,6 +56,7 @@ export function requestHandler(options: RequestHandlerOptions): Handle {
 }
 
 function filterChain(options: RequestHandlerOptions): Handle {
+  const standbyChanges = new StandbyChanges();
   return async (raw) => {
     const startedMs = options.clock.monotonicMs();
     const { pathname, searchParams } = splitUrl(raw.url);
@@ -97,7 +106,9 @@ function filterChain(options: RequestHandlerOptions): Handle {
     const serve = async ({ user, attributes }: FairRequest, info: RequestInfo): Promise<ApiResponse> => {
       const details = (): RequestDetails => detailsOf(info, searchParams);
       // A kubelet takes a 403 for a server that keeps no holder records, so no authorizer may give it one.
-      const isOwnReport = pathname === holderReportPath && nodeNameOf(user) !== undefined;
+      // The handler of a standby's request authorizes it.
+      const isNodePath = pathname === holderReportPath || pathname === standbyPath;
+      const isOwnReport = isNodePath && nodeNameOf(user) !== undefined;
       const extension = isExtensionPath(pathname) ? options.extension : undefined;
       if (!isOwnReport && extension === undefined) await authorize(options, user, attributes, details);
       if (opensStreams(attributes, raw)) await authorize(options, user, { ...attributes, verb: "create" }, details);
@@ -120,6 +131,7 @@ function filterChain(options: RequestHandlerOptions): Handle {
         release: options.release?.(),
       };
       if (extension !== undefined) return handleExtension(options.api, extension, request, () => audited?.allowed());
+      if (pathname === standbyPath) return standbyChanges.handle(options.api, request);
       if (info.kind === "path") return options.paths(request);
       const api = raw.fencingToken === undefined ? options.api : await fencedApi(options.api, raw.fencingToken);
       return await handleResource(api, request, info);

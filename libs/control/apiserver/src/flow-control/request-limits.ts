@@ -1,5 +1,5 @@
 // Identifies long-running requests, and limits how long other requests may queue for a seat.
-import { badRequest, StatusError } from "@triarch/apimachinery";
+import { badRequest, standbyPath, StatusError } from "@triarch/apimachinery";
 import type { RequestAttributes } from "@triarch/auth";
 import { parseDurationMs } from "@triarch/etcd-server";
 import { isExtensionPath } from "../request/extension.ts";
@@ -12,7 +12,7 @@ const longRunningSubresources: ReadonlySet<string> = new Set(["attach", "exec", 
 
 /** Matches Kubernetes. Watches are not included: they start like a list and hold seats until they are initialized. */
 export function isLongRunning(attributes: RequestAttributes): boolean {
-  if (attributes.kind === "path") return isExtensionPath(attributes.path);
+  if (attributes.kind === "path") return isExtensionPath(attributes.path) || attributes.path === standbyPath;
   return attributes.verb === "proxy" || longRunningSubresources.has(attributes.subresource);
 }
 

@@ -4,6 +4,8 @@
 import {
   badRequest,
   forbiddenRequest,
+  holdingOf,
+  localPathNode,
   methodNotAllowed,
   StatusError,
   type PersistentVolume,
@@ -16,6 +18,7 @@ import {
   describeRival,
   heldPodOf,
   isSupersededBy,
+  mayRunTwice,
   mayShare,
   reportedPodsMax,
   rivalsOf,
@@ -76,6 +79,7 @@ async function recordReport(store: HolderStore, report: HolderReport): Promise<H
   const decide = async (bound: BoundPod | undefined, { uid }: PodName): Promise<readonly BoundPod[]> => {
     let obstacle: string | undefined;
     if (bound === undefined) obstacle = "the API does not have it on this node";
+    else if (hasLeft(bound, node)) obstacle = "its volume is now on another node";
     else if (staysUnknown) obstacle = "this node is still stopping pods that the restored cluster does not have";
     else if (bound.held === undefined) return [];
     else if (isCrowded) obstacle = `too many earlier machines named ${node} are not known to be off`;
@@ -125,9 +129,19 @@ async function obstacleAmong(
     const [pod, node, heartbeat] = await Promise.all([store.pod(rival.pod), store.node(name), store.heartbeat(name)]);
     return mayShare({ ...bound, isListed }, rival, { pod, node, heartbeat });
   };
+  // A machine that has not reported can have started a pod with a local volume only if that could move there.
+  const isBoundToNode = mayRunTwice(bound.pod, bound.volumeOf) && !volumesOf(bound).some(holdingOf);
   for (const rival of bound.held === undefined ? [] : rivalsOf(bound.held, others))
-    if (!(await isSharing(rival))) return describeRival(rival);
+    if (!(rival.by === "unknown" && isBoundToNode) && !(await isSharing(rival))) return describeRival(rival);
   return undefined;
+}
+
+function hasLeft(bound: BoundPod, node: string): boolean {
+  return volumesOf(bound).some((volume) => holdingOf(volume) !== undefined && localPathNode(volume) !== node);
+}
+
+function volumesOf({ pod, volumeOf }: BoundPod): readonly PersistentVolume[] {
+  return claimsOf(pod).flatMap((claim) => volumeOf(claim) ?? []);
 }
 
 /** @throws StatusError 400 */

@@ -85,6 +85,10 @@ export function isEmpty({ pods, unknown }: HolderRecord): boolean {
   return pods.length === 0 && unknown === undefined;
 }
 
+export function mayRunWith({ pods, unknown }: HolderRecord, claim: string): boolean {
+  return unknown !== undefined || pods.some(({ claims }) => claims.includes(claim));
+}
+
 export function machineOf(node: Node): string {
   return node.metadata?.annotations?.[holderAnnotation] ?? anyMachineOf(node.metadata?.name ?? "");
 }

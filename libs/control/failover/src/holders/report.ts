@@ -1,5 +1,12 @@
 // A kubelet's report of what it runs and wants to start, and the API server's decisions on it.
-import { isReady, type Lease, type Node, type PersistentVolume, type Pod } from "@triarch/apimachinery";
+import {
+  isLocalPathVolume,
+  isReady,
+  type Lease,
+  type Node,
+  type PersistentVolume,
+  type Pod,
+} from "@triarch/apimachinery";
 import { isCleared } from "../gate-conditions.ts";
 import { claimsOf, exclusiveClaims, isFencedInPlace, mayRunTwice, mobilityOf } from "../pod-mobility.ts";
 import { anyMachineOf, isOfNode, podKeyOf, type HeldPod, type HolderRecord, type PodName } from "./record.ts";
@@ -34,12 +41,13 @@ export type Rival =
 
 type VolumeOf = (claim: string) => PersistentVolume | undefined;
 
-/** @returns undefined if the pod may run twice */
+/** A local-path volume counts too, because a promotion or a restore can put it on another node. @returns undefined if the pod may run twice */
 export function heldPodOf(pod: Pod, volumeOf: VolumeOf): HeldPod | undefined {
-  if (mayRunTwice(pod, volumeOf)) return undefined;
+  const local = claimsOf(pod).filter((claim) => isLocalPathVolume(volumeOf(claim) ?? {}));
+  if (mayRunTwice(pod, volumeOf) && local.length === 0) return undefined;
   const { uid = "", namespace = "", name = "" } = pod.metadata ?? {};
   const isFenced = isFencedInPlace(pod) || mobilityOf(pod, volumeOf) === "fenced";
-  return { uid, namespace, name, claims: exclusiveClaims(pod, volumeOf), isFenced };
+  return { uid, namespace, name, claims: [...new Set([...exclusiveClaims(pod, volumeOf), ...local])], isFenced };
 }
 
 /** Whether its kubelet reports it. That depends on no volume, so the kubelet and the API server cannot disagree. */

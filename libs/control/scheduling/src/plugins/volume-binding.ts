@@ -4,6 +4,7 @@ import {
   claimNameOf,
   compareQuantities,
   type CSIStorageCapacity,
+  isChangingHands,
   isReservedFor,
   labelSelectorMatcher,
   parseQuantity,
@@ -49,6 +50,8 @@ export const volumeBindingFilter: FilterPlugin = (cycle) => {
   const claims = claimsOf(cycle.pod, cycle.listers);
   if (claims.length === 0) return undefined;
   const volumes = claims.filter(isClaimBound).map((claim) => cycle.listers.volume(claim.spec?.volumeName ?? ""));
+  if (volumes.some((volume) => volume !== undefined && isChangingHands(volume)))
+    return rejected("a volume of the pod is moving to another node");
   const delayed = delayedClaims(cycle);
   if (volumes.length + delayed.length < claims.length)
     return rejected("pod has unbound immediate PersistentVolumeClaims");

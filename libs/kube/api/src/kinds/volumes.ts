@@ -7,6 +7,7 @@ import {
   type FieldError,
   fileRestoreOf,
   forbidden,
+  holdingOf,
   invalid,
   isLocalPathVolume,
   type JsonObject,
@@ -287,9 +288,10 @@ function checkClaimResource(errors: Errors, path: string, name: string): boolean
   return false;
 }
 
-/** Unlike in Kubernetes, a local-path volume may get another node and path while it waits for an empty directory or for files. */
+/** Unlike in Kubernetes, a local-path volume may get another node and path: by a handover, or while it waits for a directory. */
 function isLocalPathMove(next: PersistentVolume, old: PersistentVolume): boolean {
   const isSameKind = (["local", "hostPath"] as const).some((kind) => next.spec?.[kind] && old.spec?.[kind]);
   const isWaiting = awaitsAcceptedDirectory(next) || typeof fileRestoreOf(next) === "object";
-  return isSameKind && isLocalPathVolume(old) && isWaiting;
+  const isHandedOver = (holdingOf(next)?.generation ?? 0) > (holdingOf(old)?.generation ?? 0);
+  return isSameKind && isLocalPathVolume(old) && (isWaiting || isHandedOver);
 }

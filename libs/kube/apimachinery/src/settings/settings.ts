@@ -274,6 +274,12 @@ const definitions = {
     local,
     inCopy,
   }),
+  // A copy would double the space that it takes.
+  "volume-standby": cluster(
+    "duration",
+    "keep a copy of each local-path volume on another node, at most this far behind; 0: off. A new cluster has 60s",
+    { default: "0", local, since: "0.7.0", inCopy: false },
+  ),
   "server-replace-after": cluster("duration", "how long a voter is down before a standby replaces it; 0: never", {
     default: "5m",
     inCopy,

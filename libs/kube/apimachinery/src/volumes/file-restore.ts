@@ -7,7 +7,7 @@
 //
 // A new request, or the removal of the annotation, ends the work on an earlier one that has not yet switched.
 import type { PersistentVolume } from "../generated/types.generated.ts";
-import { jsonObjectOf, type RestoreProgress } from "./volume-copies.ts";
+import { jsonObjectOf, wordOf, type RestoreProgress } from "./volume-copies.ts";
 
 export const fileRestore = {
   /** On a PersistentVolume: a `FileRestore`. */
@@ -19,6 +19,8 @@ export const fileRestore = {
 export type FileSource =
   /** A point that the volume's node keeps of this volume, or of another. */
   | { readonly kind: "point"; readonly volume: string; readonly atMs: number }
+  /** The files of a volume that the node has set aside at that time. */
+  | { readonly kind: "aside"; readonly volume: string; readonly atMs: number }
   /** The newest saved copy that is not later than `asOfMs`, which defaults to the newest of all. */
   | { readonly kind: "backup"; readonly repository: string; readonly asOfMs?: number | undefined }
   /** A tar archive that the caller sends to the node, once it reports `awaitingUpload`. */
@@ -77,12 +79,12 @@ export function isRepositoryName(name: string): boolean {
 }
 
 function isObjectName(name: unknown): boolean {
-  return typeof name === "string" && /^[a-z0-9][a-z0-9.-]{0,252}$/.test(name);
+  return wordOf(name) !== undefined;
 }
 
 function isFileSource(value: unknown): value is FileSource {
   const { kind, volume, atMs, repository, asOfMs } = Object(value) as Readonly<Record<string, unknown>>;
-  if (kind === "point") return isObjectName(volume) && Number.isSafeInteger(atMs);
+  if (kind === "point" || kind === "aside") return isObjectName(volume) && Number.isSafeInteger(atMs);
   if (kind !== "backup") return kind === "upload" || kind === "replaced";
   return typeof repository === "string" && isRepositoryName(repository) && Number.isSafeInteger(asOfMs ?? 0);
 }

@@ -72,6 +72,14 @@ export interface VolumeReport {
   /** Each message has the cause and the remedy. */
   readonly problems?: readonly { readonly code: VolumeProblemCode; readonly message: string }[] | undefined;
   readonly restore?: RestoreProgress | undefined;
+  /** As its directory records them. Absent for a volume without a `Holding`. */
+  readonly generation?: number | undefined;
+  readonly lineage?: string | undefined;
+  /** The id of the handover for which its pods have ended, with which it has arrived, or could not arrive. */
+  readonly stoppedFor?: string | undefined;
+  readonly arrivedFor?: string | undefined;
+  readonly failedFor?: string | undefined;
+  readonly failure?: string | undefined;
 }
 
 /** By the name of the PersistentVolume. A kubelet that can restore files has one, even if it is empty. */
@@ -105,10 +113,14 @@ export function reportsVolumes({ metadata }: Node): boolean {
   return metadata?.annotations?.[volumeCopies.reportAnnotation] !== undefined;
 }
 
+/** A Node from an informer never changes, and has the reports of many volumes. */
+const reports = new WeakMap<Node, Readonly<Record<string, unknown>> | undefined>();
+
 /** The node is not trusted, so each field is absent unless it has the right type. */
 export function volumeReportOf(node: Node | undefined, { metadata }: PersistentVolume): VolumeReport | undefined {
-  const all = jsonObjectOf(node?.metadata?.annotations?.[volumeCopies.reportAnnotation]);
-  const given = Object(all?.[metadata?.name ?? ""]) as Readonly<Record<string, unknown>>;
+  if (node === undefined) return undefined;
+  if (!reports.has(node)) reports.set(node, jsonObjectOf(node.metadata?.annotations?.[volumeCopies.reportAnnotation]));
+  const given = Object(reports.get(node)?.[metadata?.name ?? ""]) as Readonly<Record<string, unknown>>;
   if (metadata?.uid === undefined || given["uid"] !== metadata.uid) return undefined;
   const problems: unknown[] = Array.isArray(given["problems"]) ? given["problems"] : [];
   return {
@@ -122,6 +134,12 @@ export function volumeReportOf(node: Node | undefined, { metadata }: PersistentV
       return problemCodes.filter((known) => known === code).map((known) => ({ code: known, message: lineOf(message) }));
     }),
     restore: progressOf(given["restore"]),
+    generation: countOf(given["generation"]),
+    lineage: wordOf(given["lineage"]),
+    stoppedFor: wordOf(given["stoppedFor"]),
+    arrivedFor: wordOf(given["arrivedFor"]),
+    failedFor: wordOf(given["failedFor"]),
+    failure: lineOf(given["failure"]) || undefined,
   };
 }
 
@@ -155,10 +173,15 @@ function progressOf(value: unknown): RestoreProgress | undefined {
   };
 }
 
-function countOf(value: unknown): number | undefined {
+/** An id or the name of an object, from a node. It is safe as a file name. */
+export function wordOf(value: unknown): string | undefined {
+  return typeof value === "string" && /^[a-z0-9][a-z0-9.-]{0,252}$/.test(value) ? value : undefined;
+}
+
+export function countOf(value: unknown): number | undefined {
   return typeof value === "number" && value >= 0 && value <= countMax ? value : undefined;
 }
 
-function lineOf(value: unknown): string {
+export function lineOf(value: unknown): string {
   return typeof value === "string" ? value.slice(0, messageLengthMax).replaceAll(/\p{Cc}+/gu, " ") : "";
 }

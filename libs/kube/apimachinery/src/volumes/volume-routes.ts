@@ -57,9 +57,11 @@ export const snapshotRoot = "/data";
  * | `backup` | | lines of `JobLine<BackupResult>`. It captures the volume, and saves it if backups are on |
  * | `verify` | | lines of `JobLine<VerifyResult>`. It restores the newest saved copy beside the volume |
  * | `export` | `?atMs=POINT&path=PATH` | a tar archive whose members are below `data/`, or `data/PATH` |
+ * | `export-aside` | `?atMs=TIME&path=PATH` | as `export`, of the files that the node has set aside at that time |
+ * | `discard-aside` | `?atMs=TIME` | 200 when those are removed |
  * | `upload` | `?id=RESTORE`, and a tar archive of one member `data`, with all that is below it | 200 when it is unpacked |
  */
-export type NodeVolumeAction = "details" | "backup" | "verify" | "export" | "upload";
+export type NodeVolumeAction = "details" | "backup" | "verify" | "export" | "export-aside" | "discard-aside" | "upload";
 
 export function nodeVolumePath(node: string, volume: string, action: NodeVolumeAction): string {
   return `/api/v1/nodes/${node}/proxy/volumes/${volume}/${action}`;

@@ -5,7 +5,7 @@ import { Program, runProgram, script, type Command } from "../programs/program.t
 import { confined, inBackground } from "../programs/sandbox.ts";
 
 /** A link in the volume must not reach its other copies. */
-const hidden = ["points", "staged", "replaced", "restic", "verify"].map((name) => `/home/${name}`);
+const hidden = ["points", "staged", "replaced", "restic", "verify", "sent"].map((name) => `/home/${name}`);
 
 export class CaptureFolder {
   readonly #platform: Platform;

@@ -6,11 +6,19 @@ import { pauseMsMax } from "./pause.ts";
 import { PointBuilder, type ReadyPass } from "./point-builder.ts";
 
 export interface CaptureRequest {
-  /** All pooled volumes of some pods, each with its newest point. */
-  readonly volumes: readonly { readonly home: Home; readonly previousAtMs: number | undefined }[];
+  /** All pooled volumes of some pods. */
+  readonly volumes: readonly CapturedVolume[];
   /** Runs `work` while nothing can write to them. @returns the length of the pause. @throws VolumeError "noPoint" */
   readonly whileStill: (work: (signal: AbortSignal) => Promise<unknown>) => Promise<number>;
   readonly signal: AbortSignal;
+}
+
+export interface CapturedVolume {
+  readonly home: Home;
+  /** Of its newest point. */
+  readonly previousAtMs?: number | undefined;
+  /** In place of a point, `into` gets what has changed since the listing in `since`. Both are relative to `work`. */
+  readonly changes?: { readonly since: string | undefined; readonly into: string };
 }
 
 export type Capture =
@@ -28,8 +36,11 @@ export async function capture(platform: Platform, { volumes, whileStill, signal 
   const checkedAtMs = platform.clock.nowMs();
   const builders = volumes.map(({ home }) => new PointBuilder(platform, home, signal));
   let isChanged = false;
-  for (const [index, builder] of builders.entries())
-    isChanged = (await builder.startFrom(volumes[index]?.previousAtMs)) || isChanged;
+  for (const [index, builder] of builders.entries()) {
+    const { previousAtMs, changes } = volumes[index] ?? {};
+    const previous = previousAtMs === undefined ? changes?.since : `points/${previousAtMs}`;
+    isChanged = (await builder.startFrom(previous, changes !== undefined)) || isChanged;
+  }
   if (!isChanged) return { kind: "unchanged", atMs: checkedAtMs };
   try {
     for (const builder of builders) await builder.begin();
@@ -42,7 +53,8 @@ export async function capture(platform: Platform, { volumes, whileStill, signal 
       if (taken === undefined) continue;
       // A clock that was set back must not put a point before an older one.
       const atMs = Math.max(taken.atMs, ...volumes.map(({ previousAtMs = 0 }) => previousAtMs + 1));
-      for (const builder of builders) await builder.finish(atMs);
+      for (const [index, builder] of builders.entries())
+        await builder.finish(volumes[index]?.changes?.into ?? `points/${atMs}`);
       return { kind: "captured", atMs, pauseMs: taken.pauseMs };
     }
   } catch (error) {

@@ -9,6 +9,8 @@ export interface Range {
   readonly end: number;
 }
 
+export const sectorBytes = 512;
+
 /** Cloning a range costs about as much as cloning this many extents within one, so ranges that are closer are joined. */
 const bridgedExtentsMax = 2;
 /** The kernel holds up the file's writers while it clones a range. */
@@ -37,6 +39,24 @@ export function differingRanges(source: ExtentMap, clone: ExtentMap, end: number
       extentCount = isJoined ? extentCount + equalCount + 1 : 1;
       equalCount = 0;
     }
+    start = next;
+  }
+  return ranges;
+}
+
+/** Exactly the ranges below `end` in which `source` differs from `clone`, each either data or a hole in `source`. */
+export function changedRanges(
+  source: ExtentMap,
+  clone: ExtentMap,
+  end: number,
+): readonly (Range & { readonly isHole: boolean })[] {
+  const ranges: { start: number; end: number; isHole: boolean }[] = [];
+  const [left, right] = [cursorOf(source), cursorOf(clone)];
+  for (let start = 0; start < end;) {
+    const [own, other, last] = [left(start), right(start), ranges.at(-1)];
+    const [next, isHole] = [Math.min(own.until, other.until, end), own.place === undefined];
+    if (own.place !== other.place && last?.end === start && last.isHole === isHole) last.end = next;
+    else if (own.place !== other.place) ranges.push({ start, end: next, isHole });
     start = next;
   }
   return ranges;

@@ -1,16 +1,15 @@
 // Large files that change in place, such as a database's. Cloning one takes time for each of its extents, and every
 // overwrite after a point adds some. So each gets a mirror while the pods run, and the pause clones only the ranges in
 // which the two differ. capture/mirrors/N is the mirror, and N.source a link to the file, because xfs_io cannot quote.
-import { recordsOf, type Program } from "../programs/program.ts";
+import type { Program } from "../programs/program.ts";
 import { VolumeError } from "../programs/volume-error.ts";
 import { namesOf, type CaptureFolder } from "./capture-folder.ts";
-import { addExtent, differingRanges, type ExtentMap } from "./extent-plan.ts";
+import { readMaps, xfsIo } from "./extent-maps.ts";
+import { differingRanges, sectorBytes, type ExtentMap } from "./extent-plan.ts";
 import { isLargeFile, sizeOf, type Listing } from "./tree-plan.ts";
 
-const sectorBytes = 512;
+const folder = "capture/mirrors";
 const mirrorsMax = 2_000;
-/** Of all files together, which is about 100 MB. */
-const extentsMax = 4_000_000;
 
 /** Its programs are started, and it knows the mirrors' extents. */
 export interface ReadySync extends Disposable {
@@ -46,7 +45,9 @@ export class Mirrors {
     using reader = this.#mapper(true);
     const own = await readMaps(reader, [...this.#numbers.values()].map(String), false);
     const mapper = programs.use(this.#mapper(isStill));
-    const patcher = programs.use(this.#folder.start("clone the large files' changes", xfsIo(isStill, ">/dev/null")));
+    const patcher = programs.use(
+      this.#folder.start("clone the large files' changes", xfsIo(folder, isStill, ">/dev/null")),
+    );
     await Promise.all([mapper.ready(), patcher.ready()]);
     const kept = programs.move();
     const run = async (live: Listing, paths: readonly string[]): Promise<number> => {
@@ -82,7 +83,7 @@ export class Mirrors {
   }
 
   #mapper(isStrict: boolean): Program {
-    return this.#folder.start("list the large files' extents", xfsIo(isStrict, ">&3"));
+    return this.#folder.start("list the large files' extents", xfsIo(folder, isStrict, ">&3"));
   }
 
   #recordsOf(paths: readonly string[]): Buffer {
@@ -92,34 +93,6 @@ export class Mirrors {
 
 function eachMirror(command: string): string {
   return `while read -rd '' number && IFS= read -rd '' path; do ${command}; done`;
-}
-
-/** Some versions exit with 0 after a failed command. */
-function xfsIo(isStrict: boolean, redirection: string): string {
-  const run = `exec 3>&1; cd capture/mirrors; errors=$(xfs_io 2>&1 ${redirection}) || errors="xfs_io: $errors"`;
-  return isStrict ? `${run}; [ -z "$errors" ] || { echo "$errors" >&2; exit 1; }` : run;
-}
-
-/** @param isLive its pending writes must get their blocks first */
-async function readMaps(mapper: Program, names: readonly string[], isLive: boolean): Promise<Map<string, ExtentMap>> {
-  // Only a clone waits for direct writes in flight. Unlike fdatasync, sync_range waits for neither the log nor a cache.
-  const settle = (name: string): string =>
-    `open -f barrier\nreflink -q ${name} 0 0 4096\nclose\nopen -rn ${name}\nsync_range -bwa 0 0`;
-  mapper.stdin.end(names.map((name) => `${isLive ? settle(name) : `open -r ${name}`}\nfiemap\nclose\n`).join(""));
-  const maps = new Map<string, ExtentMap>();
-  let map: number[] = [];
-  let lineCount = 0;
-  for await (const lines of recordsOf(mapper.stdout, "\n")) {
-    lineCount += lines.length;
-    if (lineCount > extentsMax)
-      throw new VolumeError("noPoint", `its large files have more than ${extentsMax} extents`);
-    for (const line of lines) {
-      if (line.startsWith("\t")) addExtent(map, line);
-      else maps.set(line.slice(0, -1), (map = []));
-    }
-  }
-  await mapper.succeeded();
-  return maps;
 }
 
 /** Commands of xfs_io. A range may end within a block only at the end of the file, so that block is always cloned again. */

@@ -7,24 +7,14 @@
 import { join } from "node:path";
 import type { Platform } from "@triarch/platform";
 import type { Home } from "../pool/home.ts";
-import { Program, recordsOf, runProgram, script } from "../programs/program.ts";
+import { runProgram, script, type Program } from "../programs/program.ts";
 import { confined, inBackground, tarFlags } from "../programs/sandbox.ts";
 import { VolumeError } from "../programs/volume-error.ts";
 import { CaptureFolder, namesOf } from "./capture-folder.ts";
+import { readListing, readStamps, stampsOf } from "./listings.ts";
 import { Mirrors } from "./mirrors.ts";
-import {
-  addRecord,
-  listingTests,
-  planCopy,
-  planMerge,
-  recordOf,
-  rewrittenLargeFiles,
-  type CopyPlan,
-  type Listing,
-} from "./tree-plan.ts";
+import { listingTests, planCopy, planMerge, rewrittenLargeFiles, type CopyPlan, type Listing } from "./tree-plan.ts";
 
-/** Listing more would take longer than a pod may be paused. */
-const entriesMax = 500_000;
 /** The names for one `cp`, which keeps only the links among its own arguments. */
 const batchBytesMax = 500_000;
 /** A change in the same tick of the kernel's clock as a listing would leave its stamp as it is. */
@@ -45,8 +35,8 @@ export class PointBuilder {
   readonly #folder: CaptureFolder;
   readonly #mirrors: Mirrors;
   #held: Listing = new Map();
-  /** The point to start from. */
-  #previousAtMs: number | undefined;
+  /** The point whose files it links, relative to the volume's `work`. */
+  #linked = "";
 
   constructor(platform: Platform, home: Home, signal: AbortSignal) {
     this.#platform = platform;
@@ -56,16 +46,17 @@ export class PointBuilder {
     this.#mirrors = new Mirrors(this.#folder);
   }
 
-  /** @returns whether the volume differs from that point, or there is none */
-  async startFrom(previousAtMs: number | undefined): Promise<boolean> {
-    if (previousAtMs === undefined) return true;
-    const previous = join(this.#home.work, "points", String(previousAtMs));
-    const options = { signal: this.#signal, purpose: "read a point's listing" };
-    using reader = new Program(this.#platform, script('gzip -dc -- "$1/stamps"', previous), options);
+  /**
+   * @param previous a folder with a listing, relative to the volume's `work`
+   * @param isThin the new point gets only what has changed since, with the parents of that
+   * @returns whether the volume differs from that listing, or there is none
+   */
+  async startFrom(previous: string | undefined, isThin: boolean): Promise<boolean> {
+    if (previous === undefined) return true;
     // Without its listing, nothing of it is used.
-    const held = await readListing(reader, [0]).catch(() => this.#signal.throwIfAborted());
+    const held = await readStamps(this.#platform, join(this.#home.work, previous), this.#signal);
     if (held === undefined) return true;
-    [this.#previousAtMs, this.#held] = [previousAtMs, held];
+    [this.#linked, this.#held] = [isThin ? "" : previous, held];
     using lister = this.#lister("data");
     return planCopy(held, await readListing(lister, [0, 1])) !== undefined;
   }
@@ -74,8 +65,8 @@ export class PointBuilder {
   async begin(): Promise<void> {
     const text = `
       rm -rf capture; mkdir -p points capture/delta capture/mirrors
-      if [ -n "$1" ]; then cp -al -- "points/$1/data" capture/data; else mkdir capture/data; fi`;
-    await this.#withPoints("begin a point", text, this.#previousAtMs);
+      if [ -n "$1" ]; then cp -al -- "$1/data" capture/data; else mkdir capture/data; fi`;
+    await this.#withPoints("begin a point", text, this.#linked);
   }
 
   /** A pass while the pods run. @returns how many files and ranges it has cloned, and how long its listing took */
@@ -144,13 +135,12 @@ export class PointBuilder {
     this.#mirrors.forget();
   }
 
-  /** I2 */
-  async finish(atMs: number): Promise<void> {
+  /** I2. @param folder relative to the volume's `work` */
+  async finish(folder: string): Promise<void> {
     const text = `
       gzip -1 > capture/stamps; rm -rf capture/{delta,mirrors,folders.tar}
-      sync -f .; mv -T capture "points/$1"; sync points`;
-    const stamps = Buffer.from([...this.#held].map(recordOf).join(""), "latin1");
-    await this.#withPoints("finish a point", text, atMs, stamps);
+      sync -f .; mv -T capture "$1"; sync -- "\${1%/*}"`;
+    await this.#withPoints("finish a point", text, folder, stampsOf(this.#held));
   }
 
   #split(all: CopyPlan, live: Listing): { readonly plan: CopyPlan; readonly mirrored: readonly string[] } {
@@ -189,11 +179,8 @@ export class PointBuilder {
   }
 
   /** For scripts that touch no live file. The sandbox ends them with their caller, so none disturbs a later capture. */
-  async #withPoints(purpose: string, text: string, atMs: number | undefined, input?: Uint8Array): Promise<void> {
-    const command = confined(
-      { writable: { "/home": this.#home.work } },
-      script(`cd /home; ${text}`, String(atMs ?? "")),
-    );
+  async #withPoints(purpose: string, text: string, folder: string, input?: Uint8Array): Promise<void> {
+    const command = confined({ writable: { "/home": this.#home.work } }, script(`cd /home; ${text}`, folder));
     await runProgram(this.#platform, inBackground(command), { signal: this.#signal, purpose, input });
   }
 }
@@ -205,18 +192,6 @@ const mergeScript = `
   (cd data; xargs -0 -r rm -rf --)
   rsync -aHAX --numeric-ids --modify-window=-1 --link-dest=/home/capture/delta delta/ data/
   rm -rf delta; mkdir delta`;
-
-async function readListing(program: Program, codes: readonly number[]): Promise<Listing> {
-  const listing = new Map<string, string>();
-  program.stdin.end();
-  for await (const records of recordsOf(program.stdout, "\0")) {
-    for (const record of records) addRecord(listing, record);
-    if (listing.size > entriesMax) throw new VolumeError("noPoint", `it has more than ${entriesMax} files and folders`);
-  }
-  await program.succeeded(codes);
-  if (!listing.has("")) throw new VolumeError("program", "a listing lacks the volume's root");
-  return listing;
-}
 
 function batchesOf({ groups }: CopyPlan): readonly Buffer[] {
   const batches: string[][] = [];

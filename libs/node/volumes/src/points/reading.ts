@@ -12,19 +12,22 @@ export function pointFolder({ work }: Home, atMs: number): string {
   return join(work, "points", String(atMs));
 }
 
-/** @returns a program that prints a tar archive of `data`, or `data/PATH`. @throws VolumeError "notFound" */
-export async function archivePoint(
+/**
+ * @param root of files that nothing writes to
+ * @returns a program that prints a tar archive of them as `data`, or of `data/PATH`. @throws VolumeError "notFound"
+ */
+export async function archiveFiles(
   platform: Platform,
-  folder: string,
+  root: string,
   path: string,
   signal: AbortSignal,
 ): Promise<Program> {
-  const options = { signal, purpose: "read the point" };
-  const test = script(`${pathFunctions}\n[ -z "$2" ] || has "$1/data" "$2" || echo absent`, folder, path);
+  const options = { signal, purpose: "read the files" };
+  const test = script(`${pathFunctions}\n[ -z "$2" ] || has "$1/." "$2" || echo absent`, root, path);
   if ((await runProgram(platform, test, options)) !== "")
-    throw new VolumeError("notFound", `the point has no ${path}; paths begin at the volume's root`);
+    throw new VolumeError("notFound", `the copy has no ${path}; paths begin at the volume's root`);
   const archive = script(`exec tar -c --sparse ${tarFlags} --no-unquote -C /point -- "$1"`, join("data", path));
-  const tar = new Program(platform, confined({ readOnly: { "/point": folder } }, archive), options);
+  const tar = new Program(platform, confined({ readOnly: { "/point/data": root } }, archive), options);
   tar.stdin.end();
   return tar;
 }

@@ -110,7 +110,7 @@ export function sizeOf(stamp: string | undefined): number {
   return Number(stamp?.split(" ", 2)[1]);
 }
 
-function inodeOf(stamp: string): string {
+export function inodeOf(stamp: string): string {
   return stamp.split(" ", 4)[3] ?? "";
 }
 
@@ -123,7 +123,7 @@ function groupsOf(files: readonly string[], live: Listing): readonly (readonly s
   return [...files.filter((path) => !isLinked(live.get(path))).map((path) => [path]), ...linked.values()];
 }
 
-function hasParentIn(paths: ReadonlySet<string>, path: string): boolean {
+export function hasParentIn(paths: ReadonlySet<string>, path: string): boolean {
   for (let parent = parentOf(path); parent !== ""; parent = parentOf(parent)) if (paths.has(parent)) return true;
   return false;
 }
@@ -132,11 +132,11 @@ function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }
 
-function isFolder(stamp: string | undefined): boolean {
+export function isFolder(stamp: string | undefined): boolean {
   return stamp?.startsWith("d") === true;
 }
 
-function typeOf(stamp: string): string {
+export function typeOf(stamp: string): string {
   return stamp.slice(0, 1);
 }
 

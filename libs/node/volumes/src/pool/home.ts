@@ -6,6 +6,7 @@
 //   work                ROOT/.pool/volumes/ID       ROOT/.work/VOLUME
 //
 // `work` is private to root. It has points/TIME/, capture/, staged/, verify/, replaced/TIME/, restic/ and the record `restored`.
+// For standbys it has the record `holding`, and sent/NODE/ on the holder, or incoming/ and pending/ on the standby's node.
 import { basename, dirname, join } from "node:path";
 import { pooledLinkOf } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";

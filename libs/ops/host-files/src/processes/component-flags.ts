@@ -74,6 +74,7 @@ export function controllerManagerFlags({ paths, settings }: Topology): Flags {
     "dns-service-ip": serviceAddress(settings, 10),
     ...loadBalancerFlags(settings),
     "node-failover": nodeFailoverMs(settings) && settings["node-failover"],
+    "volume-standby": typedSettings(settings).volumeStandbyMs > 0 ? settings["volume-standby"] : undefined,
     ...(typedSettings(settings).timing === "fast" ? { "node-monitor-grace-period": 5, "node-eviction-rate": 10 } : {}),
   };
 }

@@ -10,6 +10,7 @@ import {
   parseLoadBalancerPool,
   parseIpRange,
   parsePortRange,
+  volumeStandby,
 } from "@triarch/apimachinery";
 import { parseDurationMs } from "@triarch/base";
 import { readUserFile } from "@triarch/config-file";
@@ -157,6 +158,9 @@ export function mergeSettings(stored: Settings | undefined, given: Settings): Se
   return merged;
 }
 
+/** A cluster stores these when it is founded, so that an upgrade does not turn them on. */
+export const newClusterSettings: Settings = { "volume-standby": "60s" };
+
 function checkConsistency(settings: Settings): void {
   const {
     clusterCidr,
@@ -195,6 +199,13 @@ function checkConsistency(settings: Settings): void {
       { names: ["node-failover"] },
       "--node-failover must be between 5s and 5m",
       "use 10s, or 0 to turn it off",
+    );
+  const { volumeStandbyMs } = typedSettings(settings);
+  if (volumeStandbyMs > 0 && volumeStandbyMs < volumeStandby.lagMinMs)
+    throw new SettingError(
+      { names: ["volume-standby"] },
+      "--volume-standby must be at least 15s",
+      "use 60s, or 0 to turn it off",
     );
   if (watchdogDevice?.startsWith("/") === false && watchdogDevice !== "softdog")
     throw new SettingError(

@@ -9,6 +9,7 @@ import {
   localWireGuardError,
   mergeSettings,
   usesWireGuard,
+  newClusterSettings,
   newClusterSpec,
   requireDataDirectory,
   requireFiles,
@@ -85,7 +86,7 @@ async function provision(
   const directory = await requireDataDirectory(options.dataDir, ["local", "empty"], { platform });
   const known = directory.kind === "local" ? directory.spec : undefined;
   const given = withClusterFlags(options.settings, known?.sharedSettings?.shared);
-  const settings = mergeSettings(known && (known.settings ?? {}), given);
+  const settings = mergeSettings(known && (known.settings ?? {}), { ...(!known && newClusterSettings), ...given });
   // A restored backup may have that setting. The nodes then route as with auto.
   if (usesWireGuard(given)) throw localWireGuardError();
   if (known !== undefined) requireSameShape(known, options);

@@ -6,6 +6,7 @@ import {
   localPathNode,
   objectAt,
   volumeDirectory,
+  withoutPendingWork,
   withVolumeAnnotations,
   type JsonObject,
 } from "@triarch/apimachinery";
@@ -135,7 +136,7 @@ function recreated(volume: JsonObject, claim: JsonObject): JsonObject {
   const { name = "", labels = {} } = metadata;
   // A request for an empty directory or for files that was pending in the backup has been served since.
   const served = { [volumeDirectory.stateAnnotation]: "expected", [fileRestore.requestAnnotation]: undefined };
-  const annotations = withVolumeAnnotations(volume, served).metadata?.annotations ?? {};
+  const annotations = withVolumeAnnotations(withoutPendingWork(volume), served).metadata?.annotations ?? {};
   const spec = { ...objectAt(volume, "spec"), claimRef: referenceTo(claim) };
   const body = { apiVersion: "v1", kind: "PersistentVolume", metadata: { name, labels, annotations }, spec };
   return annotated(body, localPath.restoreAnnotation);

@@ -13,6 +13,7 @@ import type { OpenContext } from "../source/snapshot-file.ts";
 import type { OpenSnapshot, SourceOptions } from "../source/source.ts";
 import { forgetHolders } from "./forget-holders.ts";
 import { keepAccess, serverAddresses } from "./keep-access.ts";
+import { keepHoldings } from "./keep-holdings.ts";
 import { keepPolicy, policyFromArchive } from "./keep-policy.ts";
 import { newestOf, readArchiveEnd, readOwnBackups, type OldStore } from "./present-state.ts";
 
@@ -59,6 +60,7 @@ export async function presentEditors(
     withdrawEndpoints(present?.endpoints),
     keepAccess(present?.access, mergeLedgers([ownLedger, bundledLedger(attachments)], 0)),
     withdrawDirectoryRequests,
+    keepHoldings(present?.holdings),
     forgetHolders(platform, { present: present?.holders, hasLostMachines: directory.kind !== "server" || !isInPlace }),
   ];
   return { editors, presentServers: serverAddresses(present?.access) };

@@ -15,6 +15,7 @@ import type { OpenContext } from "../source/snapshot-file.ts";
 import { openSnapshot, type OpenSnapshot, type SourceOptions } from "../source/source.ts";
 import { holderPrefixes, holdersIn } from "./forget-holders.ts";
 import { accessIn, accessPrefixes, type Access } from "./keep-access.ts";
+import { holdingsIn, volumePrefix, type Holdings } from "./keep-holdings.ts";
 
 export interface PresentState extends PolicyState {
   readonly revision: number;
@@ -22,11 +23,12 @@ export interface PresentState extends PolicyState {
   /** Which pod has which address in a Service. */
   readonly endpoints: ReadonlySet<string>;
   readonly holders: Holders;
+  readonly holdings: Holdings;
 }
 
 export type OldStore = PresentState & Pick<SalvagedMember, "members">;
 
-const prefixes = [backupKeyPrefix, ...accessPrefixes, ...holderPrefixes, slicePrefix];
+const prefixes = [backupKeyPrefix, ...accessPrefixes, ...holderPrefixes, slicePrefix, volumePrefix];
 
 /** Damaged keys must not block the restore that replaces them. */
 export function ownEncryption(
@@ -130,6 +132,7 @@ function stateOf(
     ...policyStateOf((key) => rows.get(key)),
     access: accessIn(objects),
     holders: holdersIn(objects),
+    holdings: holdingsIn(objects),
     endpoints: endpointsIn(objects),
   };
 }

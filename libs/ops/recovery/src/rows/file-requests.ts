@@ -3,6 +3,7 @@
 // Every request is `onlyIfMissing`, so files that survived are never rolled back. Requests of the past are dropped: they
 // were served since, and would replace what has been written after that.
 import {
+  copyReportAnnotation,
   directoryStateOf,
   fileRestore,
   fileRestoreOf,
@@ -13,6 +14,7 @@ import {
   volumeAnnotations,
   volumeCopies,
   volumeDirectory,
+  volumeStandby,
   withVolumeAnnotations,
   type FileRestore,
   type Lease,
@@ -88,6 +90,8 @@ export function snapshotTimeMs(leases: readonly Lease[], volumes: readonly Persi
 function detachedFromOriginal(volume: PersistentVolume): Readonly<Record<string, string | undefined>> {
   return {
     [volumeCopies.savedAnnotation]: undefined,
+    [volumeStandby.holdingAnnotation]: undefined,
+    [volumeStandby.requestAnnotation]: undefined,
     [volumeAnnotations.selectedNode]: `${localPathNode(volume)}.of-the-original`,
   };
 }
@@ -96,7 +100,8 @@ function detachedFromOriginal(volume: PersistentVolume): Readonly<Record<string,
 function forgetReports(rows: EditableRows): void {
   for (const [key, node] of rows.editedObjects(nodePrefix)) {
     const { metadata } = node as Node;
-    const { [volumeCopies.reportAnnotation]: report, ...annotations } = metadata?.annotations ?? {};
+    const all = metadata?.annotations ?? {};
+    const { [volumeCopies.reportAnnotation]: report, [copyReportAnnotation]: _copies, ...annotations } = all;
     if (report !== undefined) rows.putObject(key, { ...node, metadata: { ...metadata, annotations } });
   }
 }

@@ -14,6 +14,7 @@ import {
   requireFiles,
   requireValidFlags,
   SharedFiles,
+  newClusterSettings,
   newHostDefaults,
   withPackedRegistryFile,
   writeHostSpec,
@@ -73,7 +74,8 @@ export async function enrollHost(
   }
   if (typedSettings(settings).standby)
     throw usageError("the first server must vote, so it cannot be a standby", "pass --standby to a server that joins");
-  const outline = await outlineOf({ ...options, settings: mergeSettings(undefined, settings) }, { platform });
+  const founding = mergeSettings(undefined, { ...newClusterSettings, ...settings });
+  const outline = await outlineOf({ ...options, settings: founding }, { platform });
   await requireValidFlags(outline.settings, { machine: { hasWorker: hasWorker(outline) }, platform });
   await preflight(platform, outline, paths, context);
   await requireUnused(platform, outline, paths.pki);

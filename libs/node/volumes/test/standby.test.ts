@@ -1,0 +1,250 @@
+// Standbys on real disks: the holder's outbox and the standby's inbox, in two pools.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import t, { type Test } from "tap";
+import { systemPlatform as platform, type Platform } from "@triarch/platform";
+import {
+  addStandby,
+  capture,
+  Inbox,
+  isUnchangedSince,
+  listShelf,
+  moveShelved,
+  Outbox,
+  plainHome,
+  pooledHome,
+  readRecord,
+  removeShelved,
+  whilePaused,
+  type ChangeSource,
+  type Home,
+} from "../src/index.ts";
+import { describeTree, freezerRoot, isolate, sh, signal, TestPool } from "./support/test-pool.ts";
+
+const skip = isolate(import.meta.filename);
+const timeout = 200_000;
+const churn = join(import.meta.dirname, "support/churn.ts");
+t.setTimeout(4 * timeout);
+
+class Pair {
+  readonly disk: TestPool;
+  holder: Home;
+  standby: Home;
+  cgroups: string[] = [];
+  /** The volume at the last copy's moment. */
+  expected = "";
+  #count = 0;
+
+  constructor(disk: TestPool, holder: Home) {
+    [this.disk, this.holder, this.standby] = [disk, holder, pooledHome(disk.root, "v", "v.standby")];
+  }
+
+  static async create(t: Test): Promise<Pair> {
+    const [source, disk] = [await TestPool.create(t), await TestPool.create(t)];
+    const pair = new Pair(disk, await source.addVolume("v"));
+    await addStandby(platform, "v", pair.standby, signal);
+    return pair;
+  }
+
+  inbox(on: Platform = platform): Inbox {
+    return new Inbox(on, this.standby, { signal, isUrgent: true });
+  }
+
+  /** @returns undefined if nothing has changed */
+  async offer(source: ChangeSource = "captured") {
+    const since = (await readRecord(platform, this.standby, signal))?.copy?.id;
+    const [id, outbox] = [`${++this.#count}-test`, new Outbox(platform, this.holder, "node", signal)];
+    const target = await outbox.begin(since);
+    const note = () => void (this.expected = describeTree(this.holder.data));
+    const freezers = { root: freezerRoot, folders: this.cgroups };
+    const whileStill = (work: (signal: AbortSignal) => Promise<unknown>) =>
+      whilePaused(platform, freezers, (paused) => work(paused).then(note), { signal, limitMs: 60_000 });
+    if (source === "still") note();
+    if (
+      source === "captured" &&
+      (await capture(platform, { volumes: [target], whileStill, signal })).kind === "unchanged"
+    )
+      return undefined;
+    const changes = await outbox.pack(since, id, source);
+    if (changes === undefined) return undefined;
+    const opened = changes.open();
+    using tar = opened.tar;
+    const archive = await buffer(tar.stdout);
+    await tar.succeeded(opened.codes);
+    await outbox.end(signal);
+    const record = { lineage: "l", generation: 0, copy: { id, atMs: this.#count, isPoint: source !== "live" } };
+    return { id, archive, update: { record, isPartial: changes.isPartial, shape: changes.shape } };
+  }
+
+  async copy(source?: ChangeSource) {
+    const offer = await this.offer(source);
+    if (offer === undefined) return undefined;
+    await this.inbox().stage(Readable.from([offer.archive]), offer.update);
+    await this.inbox().commit();
+    await this.inbox().apply();
+    return offer;
+  }
+
+  get actual(): string {
+    return describeTree(this.standby.data);
+  }
+}
+
+const writeLarge = 'head -c 40M /dev/urandom > "$1/table"; mkdir "$1/log"; head -c 16M /dev/urandom > "$1/log/1"';
+const overwrite = `dd if=/dev/urandom of="$1/table" bs=8k seek=$((RANDOM % 5000)) count=1 conv=notrunc status=none`;
+
+await t.test("a standby is the volume at one moment, whatever its pod does", { skip, timeout }, async (t) => {
+  const pair = await Pair.create(t);
+  const pod = pair.disk.startPod([process.execPath, churn, pair.holder.data, "7"]);
+  pair.cgroups = [pod.cgroup];
+  await sleep(600);
+  for (let round = 0; round < 5; round++) {
+    await pair.copy();
+    t.equal(pair.actual, pair.expected, `round ${round}`);
+  }
+  await pod.kill();
+  pair.cgroups = [];
+  const { id = "" } = (await pair.copy("still")) ?? {};
+  t.equal(pair.actual, pair.expected, "and the final copy has every write");
+  t.ok(await isUnchangedSince(platform, pair.holder, id, signal));
+  sh('touch "$1/later"', pair.holder.data);
+  t.notOk(await isUnchangedSince(platform, pair.holder, id, signal));
+});
+
+await t.test(
+  "of a large file, only the changed ranges are sent, also after a rename or a handover",
+  { skip, timeout },
+  async (t) => {
+    const pair = await Pair.create(t);
+    sh(
+      `${writeLarge}; cd "$1"; setfattr -n user.old -v 1 table; mkfifo fifo; echo x > $'odd\\n\\xff name'`,
+      pair.holder.data,
+    );
+    t.ok((await pair.copy())!.archive.length > 56 * 2 ** 20);
+    t.equal(await pair.copy(), undefined, "an unchanged volume sends nothing");
+    const changes = `${overwrite}; cd "$1"; mv log/1 log/2; echo more >> log/2; fallocate -p -o 1M -l 8M table
+    setfattr -x user.old table; setfattr -n user.new -v 2 table; chown 5:6 table; chmod 4750 table`;
+    sh(changes, pair.holder.data);
+    t.ok((await pair.copy())!.archive.length < 2 ** 18);
+    t.equal(pair.actual, pair.expected);
+    t.ok(Number(sh('du -m "$1/table" | cut -f1', pair.standby.data)) <= 34, "the hole is one there too");
+    sh(`${overwrite}; truncate -s 5000000 "$1/log/2"; truncate -s 9000001 "$1/log/2"`, pair.holder.data);
+    const final = (await pair.copy("still"))!;
+    t.ok(final.archive.length < 2 ** 18);
+    t.equal(pair.actual, pair.expected);
+
+    await new Outbox(platform, pair.standby, "node", signal).beginWith(final.id);
+    sh('cp "$1/holding" "$2/"', pair.standby.work, pair.holder.work);
+    [pair.holder, pair.standby] = [pair.standby, pair.holder];
+    t.equal(await pair.copy(), undefined, "the former holder is a current standby");
+    sh(overwrite, pair.holder.data);
+    t.ok((await pair.copy())!.archive.length < 2 ** 18);
+    t.equal(pair.actual, pair.expected);
+  },
+);
+
+await t.test(
+  "a plain directory is copied while it changes, and exactly once it is still",
+  { skip, timeout },
+  async (t) => {
+    const pair = await Pair.create(t);
+    pair.holder = plainHome(pair.disk.root, "plain");
+    sh('mkdir "$1"', pair.holder.data);
+    const pod = pair.disk.startPod([process.execPath, churn, pair.holder.data, "3"]);
+    await sleep(600);
+    for (let round = 0; round < 2; round++) await pair.copy("live");
+    await pod.kill();
+    await pair.copy("still");
+    t.equal(pair.actual, pair.expected);
+  },
+);
+
+await t.test("a power cut at any moment of an update leaves the old copy or the new", { skip, timeout }, async (t) => {
+  const pair = await Pair.create(t);
+  sh(writeLarge, pair.holder.data);
+  await pair.copy();
+  const seen = new Set<string>();
+  for (let step = 0; step < 14; step++) {
+    const before = pair.actual;
+    sh(
+      `${overwrite}; cd "$1"; mv log/* log/$2; rm -rf d*; mkdir d$2; seq 99 | split -l1 - d$2/`,
+      pair.holder.data,
+      `x${step}`,
+    );
+    const { archive, update } = (await pair.offer())!;
+    // The cut comes some milliseconds after the start of one of the update's programs.
+    let startedCount = 0;
+    const cutPower = () => sh('xfs_io -x -c shutdown "$1"', pair.disk.pool.folder);
+    let cut: Promise<unknown> = Promise.resolve();
+    const spawn = ((...args: Parameters<typeof platform.programs.spawn>) => {
+      if (startedCount++ === [1, 3, 4, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 9][step])
+        cut = sleep((step * 23) % 130).then(cutPower);
+      return platform.programs.spawn(...args);
+    }) as typeof platform.programs.spawn;
+    const inbox = pair.inbox({ ...platform, programs: { ...platform.programs, spawn } });
+    await inbox
+      .stage(Readable.from([archive]), update)
+      .then(() => inbox.commit())
+      .then(() => inbox.apply())
+      .catch(() => undefined);
+    await cut;
+    await pair.disk.remount();
+    const [found] = await listShelf(platform, pair.disk.root, signal);
+    if (found?.pending !== undefined) await pair.inbox().apply();
+    const isNew = (await readRecord(platform, pair.standby, signal))?.copy?.id === update.record.copy.id;
+    seen.add(found?.pending === undefined ? String(isNew) : "pending");
+    t.equal(pair.actual, isNew ? pair.expected : before, `cut ${step}`);
+  }
+  t.ok(seen.has("false") && seen.has("pending"), "cuts came before the commit, and during the update");
+});
+
+await t.test("a holder's archive reaches nothing but its standby", { skip, timeout }, async (t) => {
+  const pair = await Pair.create(t);
+  sh(writeLarge, pair.holder.data);
+  const { update } = (await pair.copy())!;
+  const [outside, forged] = [join(pair.disk.root, "outside"), join(pair.disk.root, "forged")];
+  sh('mkdir "$1"; echo intact > "$1/file"', outside);
+  const send = async (text: string, isPartial: boolean) => {
+    const make = `rm -rf "$1"; mkdir -p "$1"/{data,stubs}; cd "$1"; touch removals patches spans ranges; ${text}; tar -cf ../forged.tar *`;
+    sh(make, forged, outside);
+    await pair.inbox().stage(platform.files.createReadStream(`${forged}.tar`), { ...update, isPartial, shape: 1 });
+    await pair.inbox().commit();
+    await pair.inbox().apply();
+  };
+  await t.rejects(send('rmdir data; ln -s "$2" data', false), /no root/);
+  await t.rejects(
+    send(String.raw`printf '%s\0' "../../$2/file" ../holding ../../holding > removals; ln -s "$2" data/link`, true),
+    /differed/,
+  );
+  t.match(await readRecord(platform, pair.standby, signal), { copy: undefined }, "a copy that differs is none");
+  await t.rejects(
+    send(
+      String.raw`printf '%s\0' 0 table ../holding.new > patches; printf 'o 0\nopen %s\nt 0\n' "$2/file" > spans`,
+      true,
+    ),
+    /differed/,
+  );
+  t.same([sh('cat "$1/file"', outside), existsSync(join(pair.standby.work, "holding.new"))], ["intact", false]);
+});
+
+await t.test("a directory changes its role in one rename, and replaces no other", { skip, timeout }, async (t) => {
+  const pair = await Pair.create(t);
+  await pair.copy();
+  const { root } = pair.disk;
+  sh('mkdir "$1/v"', root);
+  const list = () => listShelf(platform, root, signal);
+  const [live, standby] = await list();
+  await t.rejects(moveShelved(platform, standby!, { kind: "live" }, signal), /exists/);
+  await moveShelved(platform, live!, { kind: "aside", atMs: 5 }, signal);
+  await moveShelved(platform, standby!, { kind: "live" }, signal);
+  const found = await list();
+  t.match(found, [
+    { name: "v", kind: "live", home: { kind: "pooled" }, record: { lineage: "l" } },
+    { name: "v", kind: "aside", atMs: 5, home: { kind: "plain" } },
+  ]);
+  for (const shelved of found) await removeShelved(platform, shelved, signal);
+  t.same([await list(), existsSync(pair.standby.work)], [[], false]);
+});
