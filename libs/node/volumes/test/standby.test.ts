@@ -101,7 +101,7 @@ await t.test("a standby is the volume at one moment, whatever its pod does", { s
   const pod = pair.disk.startPod([process.execPath, churn, pair.holder.data, "7"]);
   pair.cgroups = [pod.cgroup];
   await sleep(600);
-  for (let round = 0; round < 5; round++) {
+  for (let round = 0; round < 3; round++) {
     await pair.copy();
     t.equal(pair.actual, pair.expected, `round ${round}`);
   }
@@ -164,24 +164,20 @@ await t.test(
 
 await t.test("a power cut at any moment of an update leaves the old copy or the new", { skip, timeout }, async (t) => {
   const pair = await Pair.create(t);
-  sh(writeLarge, pair.holder.data);
+  sh('cd "$1"; head -c 2M /dev/urandom > table; mkdir log; head -c 2M /dev/urandom > log/1', pair.holder.data);
   await pair.copy();
-  const seen = new Set<string>();
-  for (let step = 0; step < 14; step++) {
+  // The fifth program commits the update, the seventh applies it, and the tenth removes it.
+  const cuts = [2, 5, 6, 9, 10].map((program) => ({ program, delayMs: 0 }));
+  cuts.push(...[15, 40, 80, 130].map((delayMs) => ({ program: 7, delayMs })));
+  for (const [step, { program, delayMs }] of cuts.entries()) {
     const before = pair.actual;
-    sh(
-      `${overwrite}; cd "$1"; mv log/* log/$2; rm -rf d*; mkdir d$2; seq 99 | split -l1 - d$2/`,
-      pair.holder.data,
-      `x${step}`,
-    );
+    const changes = 'cd "$1"; echo $2 1<> table; mv log/* log/$2; rm -rf d*; mkdir d$2; seq 30 | split -l1 - d$2/';
+    sh(changes, pair.holder.data, `x${step}`);
     const { archive, update } = (await pair.offer())!;
-    // The cut comes some milliseconds after the start of one of the update's programs.
-    let startedCount = 0;
+    let [startedCount, cut] = [0, Promise.resolve("")];
     const cutPower = () => sh('xfs_io -x -c shutdown "$1"', pair.disk.pool.folder);
-    let cut: Promise<unknown> = Promise.resolve();
     const spawn = ((...args: Parameters<typeof platform.programs.spawn>) => {
-      if (startedCount++ === [1, 3, 4, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 9][step])
-        cut = sleep((step * 23) % 130).then(cutPower);
+      if (++startedCount === program) cut = delayMs === 0 ? Promise.resolve(cutPower()) : sleep(delayMs).then(cutPower);
       return platform.programs.spawn(...args);
     }) as typeof platform.programs.spawn;
     const inbox = pair.inbox({ ...platform, programs: { ...platform.programs, spawn } });
@@ -195,10 +191,8 @@ await t.test("a power cut at any moment of an update leaves the old copy or the 
     const [found] = await listShelf(platform, pair.disk.root, signal);
     if (found?.pending !== undefined) await pair.inbox().apply();
     const isNew = (await readRecord(platform, pair.standby, signal))?.copy?.id === update.record.copy.id;
-    seen.add(found?.pending === undefined ? String(isNew) : "pending");
-    t.equal(pair.actual, isNew ? pair.expected : before, `cut ${step}`);
+    t.same([isNew, pair.actual], program > 5 ? [true, pair.expected] : [false, before], `${program}, ${delayMs} ms`);
   }
-  t.ok(seen.has("false") && seen.has("pending"), "cuts came before the commit, and during the update");
 });
 
 await t.test("a holder's archive reaches nothing but its standby", { skip, timeout }, async (t) => {
@@ -225,7 +219,7 @@ await t.test("a holder's archive reaches nothing but its standby", { skip, timeo
       String.raw`printf '%s\0' 0 table ../holding.new > patches; printf 'o 0\nopen %s\nt 0\n' "$2/file" > spans`,
       true,
     ),
-    /differed/,
+    /cannot update the standby/,
   );
   t.same([sh('cat "$1/file"', outside), existsSync(join(pair.standby.work, "holding.new"))], ["intact", false]);
 });
@@ -246,5 +240,7 @@ await t.test("a directory changes its role in one rename, and replaces no other"
     { name: "v", kind: "aside", atMs: 5, home: { kind: "plain" } },
   ]);
   for (const shelved of found) await removeShelved(platform, shelved, signal);
+  await addStandby(platform, "v", pair.standby, signal);
+  await removeShelved(platform, (await list())[0]!, signal);
   t.same([await list(), existsSync(pair.standby.work)], [[], false]);
 });

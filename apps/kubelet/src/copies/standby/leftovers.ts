@@ -26,13 +26,15 @@ const minuteMs = 60_000;
 /** For what others have done to the disk. */
 const rereadMs = 5 * minuteMs;
 const pointsKeptMs = 24 * 60 * minuteMs;
+/** Bounds the repetition of work that has no effect. */
+const restMs = 1_000;
 const entriesMax = 4_096;
 
 export class Leftovers {
   readonly #context: CopiesContext;
   readonly #shelves: Shelves;
-  /** When each entry's work has last failed, and when its points were last looked at. */
-  readonly #failedAtMs = new BoundedMap<string, number>(entriesMax);
+  /** When each entry's next work may begin, and when its points were last looked at. */
+  readonly #restsUntilMs = new BoundedMap<string, number>(entriesMax);
   readonly #tidiedAtMs = new BoundedMap<string, number>(entriesMax);
   /** What the shelves were last read for. */
   #read: { readonly key: string; readonly atMs: number } | undefined;
@@ -49,11 +51,12 @@ export class Leftovers {
     const nowMs = platform.clock.monotonicMs();
     for (const shelved of this.#shelves.isKnown ? this.#shelves.all() : []) {
       const { name, entry } = shelved;
-      if (this.#shelves.isBusy(name) || nowMs - (this.#failedAtMs.get(entry) ?? -Infinity) < minuteMs) continue;
+      if (this.#shelves.isBusy(name) || nowMs < (this.#restsUntilMs.get(entry) ?? 0)) continue;
       const work = this.#workFor(shelved, nowMs);
       if (work === undefined) continue;
+      this.#restsUntilMs.set(entry, nowMs + restMs);
       this.#shelves.inTurn([name], work).catch((error: unknown) => {
-        this.#failedAtMs.set(entry, platform.clock.monotonicMs());
+        this.#restsUntilMs.set(entry, platform.clock.monotonicMs() + minuteMs);
         logger.warn({ volume: name, error: messageOf(error) }, "failed to tidy a copy of a volume");
       });
     }

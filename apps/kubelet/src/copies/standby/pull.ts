@@ -52,12 +52,15 @@ export class Pull {
     using _ending = { [Symbol.dispose]: () => this.#ending.abort() };
     const standbys: Shelved[] = [];
     for (const volume of volumes) standbys.push(await this.#standbyOf(volume));
-    const request = { volumes: standbys.map(({ name, record }) => ({ name, since: record?.copy?.id })), finalFor };
+    const sinceOf = ({ record, pending }: Shelved) => (pending === undefined ? record?.copy?.id : undefined);
+    const request = { volumes: standbys.map((standby) => ({ name: standby.name, since: sinceOf(standby) })), finalFor };
     const frames = readFrames(await this.#send(request));
     let offer = await this.#next(frames);
     while (offer === "waiting") offer = await this.#next(frames);
     if (!isOfferFor(offer, standbys)) throw new VolumeError("unavailable", "the holder has not offered these volumes");
+    // The offer shows that the holder has the volumes, so these are not their only copies.
     await this.#giveWay(standbys);
+    for (const broken of standbys.filter(({ pending }) => pending !== undefined)) await this.#shelves.remove(broken);
     const changed = offer.volumes.flatMap((offered, index) =>
       offered.changes === undefined ? [] : [{ offered, volume: assertDefined(volumes[index], "it was requested") }],
     );
@@ -145,7 +148,7 @@ export class Pull {
     );
   }
 
-  /** It is created if need be, and has no unfinished update. */
+  /** It is created if need be. It has an unfinished update only if that cannot be applied. */
   async #standbyOf(volume: PersistentVolume): Promise<Shelved> {
     const { platform, roots, pools, nodeName } = this.#context;
     const [root, name] = [this.#shelves.rootFor(volume), volume.metadata?.name ?? ""];
@@ -158,11 +161,12 @@ export class Pull {
       if (find() === undefined) await addStandby(platform, name, home, this.#signal);
       await this.#shelves.read(root);
     }
-    await this.#shelves.settle(assertDefined(find(), "it was just created"));
+    await this.#shelves.settle(assertDefined(find(), "it was just created")).catch((error: unknown) => {
+      if (find()?.pending === undefined) throw error;
+    });
     return assertDefined(find(), "the caller has its turn");
   }
 
-  /** The offer shows that the holder has the volume, so this is not its only copy. */
   async #giveWay(standbys: readonly Shelved[]): Promise<void> {
     const crowding = standbys.filter((standby) => this.#isCritical(standby) && standby.record !== undefined);
     if (crowding.length === 0 || this.#order.isAwaited) return;
@@ -194,8 +198,10 @@ export class Pull {
 
 function isOfferFor(frame: Offer | "end" | Buffer, standbys: readonly Shelved[]): frame is Offer {
   if (frame === "end" || Buffer.isBuffer(frame) || frame.volumes.length !== standbys.length) return false;
-  return standbys.every(({ name, record }, index) => {
+  return standbys.every(({ name, record, pending }, index) => {
     const offered = frame.volumes[index];
-    return offered?.name === name && (offered.changes !== undefined || record?.copy !== undefined);
+    return (
+      offered?.name === name && (offered.changes !== undefined || (record?.copy !== undefined && pending === undefined))
+    );
   });
 }

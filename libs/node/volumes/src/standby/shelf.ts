@@ -89,8 +89,8 @@ export async function moveShelved(
 }
 
 export async function removeShelved(platform: Platform, { entry, home }: Shelved, signal: AbortSignal): Promise<void> {
-  if (home.kind === "pooled") await discard(platform, home.work, signal);
-  await discard(platform, entry, signal);
+  await discard(platform, home.kind === "pooled" ? home.work : entry, signal);
+  await runProgram(platform, ["rm", "-f", "--", entry], { signal, purpose: `remove ${entry}` });
 }
 
 /** A live link that leads nowhere is no directory, and neither is a standby's record without its files. */
