@@ -85,7 +85,12 @@ async function checkDestination(t: Test, location: string): Promise<void> {
   await holder.repository(first).commit({ ...copy, currentAtMs });
   t.match(await recordOf(cluster, "first"), { atMs: copy.atMs, currentAtMs });
   const listed: unknown = JSON.parse(String((await admin.send("GET", backupRoutes.claim("default/claim-first"))).body));
-  t.same(listed, { location, repositories: [{ name: first, copies: [copy] }] }, "a repeated commit adds no copy");
+  const shape = { capacity: "1Gi", accessModes: ["ReadWriteOnce"], storageClassName: "", isLimited: false };
+  t.same(
+    listed,
+    { location, repositories: [{ name: first, copies: [copy], shape }] },
+    "a repeated commit adds no copy",
+  );
   t.same(await admin.repository("default/none/none").access("restore"), { kind: "absent" });
 
   for (const sizeBytes of [100, 3 * 2 ** 20]) {

@@ -117,6 +117,34 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
     t.match(await volume("restore", claim, "--to-claim", "data-db-0"), { exitCode: 1, stderr: /exists/ });
   });
 
+  await t.test("a deleted claim comes back with its size and access mode, so its manifest still applies", async (t) => {
+    const spec = { accessModes: ["ReadWriteOncePod"], resources: { requests: { storage: "300Mi" } } };
+    const metadata = { name: "small", namespace: "shop" };
+    const container = {
+      name: "small",
+      image: localImage,
+      command: ["sleep", "1000"],
+      volumeMounts: [{ name: "data", mountPath: "/data" }],
+    };
+    const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "small" } }];
+    const [claimFile, podFile] = [cluster.file("claim.json"), cluster.file("pod.json")];
+    await writeFile(claimFile, JSON.stringify({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata, spec }));
+    const podSpec = { containers: [container], volumes, terminationGracePeriodSeconds: 0 };
+    await writeFile(podFile, JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata, spec: podSpec }));
+    await kubectl(`apply -f ${claimFile} -f ${podFile}`);
+    await kubectl("-n shop wait --for=condition=Ready pod/small");
+    await until(
+      "the backup",
+      patienceMs,
+      async () => (await volume("backup", "shop/small")).exitCode === 0 || undefined,
+    );
+    await kubectl(`delete -f ${podFile} -f ${claimFile}`);
+    await cluster.mustTriarch(["volume", "restore", "shop/small", "--to-claim", "small"]);
+    t.match((await cluster.get<PersistentVolumeClaim>("-n", "shop", "pvc", "small")).spec, spec);
+    await kubectl(`apply -f ${claimFile}`);
+    await kubectl(`delete -f ${claimFile}`);
+  });
+
   await t.test("to a private folder, and from one", async (t) => {
     const out = cluster.file("out");
     await restore("--to-time", firstTime, "--to-dir", out);

@@ -35,6 +35,15 @@ export interface SavedRecord extends SavedCopy {
   readonly currentAtMs: number;
 }
 
+/** What a claim cannot change later. It is saved with the copies, so that a deleted claim comes back as it was. */
+export interface VolumeShape {
+  /** A quantity. */
+  readonly capacity: string;
+  readonly accessModes: readonly string[];
+  readonly storageClassName: string;
+  readonly isLimited: boolean;
+}
+
 export type VolumeProblemCode =
   /** A pooled volume got no point at its last attempt. */
   | "captureFailed"
@@ -92,6 +101,20 @@ export function backupIntervalMsOf({ metadata }: PersistentVolume): number {
 
 export function isSizeLimited({ metadata }: PersistentVolume): boolean {
   return metadata?.annotations?.[volumeCopies.limitedAnnotation] === "true";
+}
+
+export function volumeShapeOf(volume: PersistentVolume): VolumeShape {
+  const { capacity, accessModes = [], storageClassName = "" } = volume.spec ?? {};
+  return { capacity: capacity?.["storage"] ?? "0", accessModes, storageClassName, isLimited: isSizeLimited(volume) };
+}
+
+/** @returns undefined unless the text is a `VolumeShape` in JSON */
+export function parseVolumeShape(text: string | undefined): VolumeShape | undefined {
+  const { capacity, accessModes, storageClassName, isLimited } = jsonObjectOf(text) ?? {};
+  if (typeof capacity !== "string" || typeof storageClassName !== "string" || typeof isLimited !== "boolean")
+    return undefined;
+  if (!Array.isArray(accessModes) || !accessModes.every((mode) => typeof mode === "string")) return undefined;
+  return { capacity, accessModes, storageClassName, isLimited };
 }
 
 export function savedRecordOf({ metadata }: PersistentVolume): SavedRecord | undefined {

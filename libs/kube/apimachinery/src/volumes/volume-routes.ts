@@ -1,6 +1,6 @@
 // The HTTP interfaces that move the files of local-path volumes. They are not for other programs. All bodies are JSON
 // unless stated, and an error is a Status from the servers, and plain text from a kubelet.
-import type { SavedCopy } from "./volume-copies.ts";
+import type { SavedCopy, VolumeShape } from "./volume-copies.ts";
 
 /**
  * On the API servers' port. They hold the bucket's credentials, and serve each repository (`NAMESPACE/CLAIM/VOLUME`) to
@@ -33,7 +33,7 @@ export type RepositoryAccess =
   /** For a restore only: the destination responded, and has no such repository. */
   | { readonly kind: "absent" };
 
-/** One that repeats the newest copy only moves `currentAtMs`, and writes nothing to the destination. */
+/** One that repeats the newest copy only moves `currentAtMs`, and adds no copy to the destination. */
 export interface CopyCommit extends SavedCopy {
   readonly currentAtMs: number;
 }
@@ -42,7 +42,11 @@ export interface ClaimRepositories {
   /** Absent if there is no destination to read. */
   readonly location?: string | undefined;
   /** One for each volume that the claim has had. `copies` is newest first. */
-  readonly repositories: readonly { readonly name: string; readonly copies: readonly SavedCopy[] }[];
+  readonly repositories: readonly {
+    readonly name: string;
+    readonly copies: readonly SavedCopy[];
+    readonly shape?: VolumeShape | undefined;
+  }[];
 }
 
 /** In every snapshot of restic, the volume's root has this path. */

@@ -30,7 +30,7 @@ const { persistentVolumes: volumeRef, persistentVolumeClaims: claimRef } = resou
 const mebibyte = 2 ** 20;
 /** A copy's size counts neither directories nor the unused part of each file's last block. */
 const sizeFactor = 1.25;
-/** For a copy whose claim is gone, and its size with it. */
+/** For a copy whose claim is gone, if the backups do not have its size either. */
 const sizeBytesMin = 1_024 * mebibyte;
 
 export async function restoreToClaim(
@@ -71,10 +71,12 @@ async function createVolume(
   const { items: nodes } = await client.list<Node>(resourceRefs.nodes);
   const { items: classes } = await client.list<StorageClass>(resourceRefs.storageClasses);
   const own = found.volume && localPathNode(found.volume);
-  const source = own === undefined ? undefined : found.volume;
+  // With a volume, the node decides whether a point can serve. Without one, the copy describes the new claim.
+  const orphan = own === undefined ? await findCopy(intent, found, false, context) : undefined;
+  const source = orphan === undefined ? found.volume : formerVolumeOf(orphan.copy);
   const blank = blankVolume(`pvc-${platform.random.uuid()}`, intent.toClaim, source, classes);
   const node = nodeForNewClaim(nodes, blank, { wanted: intent.node, own });
-  const { copy, text } = await findCopy(intent, found, node.metadata?.name === own, context);
+  const { copy, text } = orphan ?? (await findCopy(intent, found, node.metadata?.name === own, context));
   const id = newRequestId(intent.digest, platform.clock.nowMs(), platform.random.bytes(4).toString("hex"));
   const sized = { ...blank, spec: { ...blank.spec, capacity: { storage: sizeFor(copy, source) } } };
   const volume = withAwaitedRestore(placedOn(node, sized), { id, source: sourceOf(copy), path: intent.path });
@@ -84,6 +86,14 @@ async function createVolume(
     `Restoring ${subjectOf(intent)} from ${text}, into the new claim ${intent.toClaim.key} on ${node.metadata?.name}.`,
   );
   return client.create(volumeRef, volume);
+}
+
+function formerVolumeOf(copy: VolumeCopy): PersistentVolume | undefined {
+  if (copy.kind !== "saved" || copy.shape === undefined) return undefined;
+  const { capacity, accessModes, storageClassName, isLimited } = copy.shape;
+  const spec = { capacity: { storage: capacity }, accessModes: [...accessModes], storageClassName };
+  const annotations = { [volumeCopies.limitedAnnotation]: isLimited ? "true" : undefined };
+  return withVolumeAnnotations({ metadata: { name: copy.volume }, spec }, annotations);
 }
 
 function blankVolume(

@@ -5,8 +5,9 @@
 //   password.age, recipients-DIGEST              the password, and for whom it is encrypted
 //   unclaimed-SINCE                              the volume and its claim are gone
 //   prune-due                                    snapshots were forgotten, and their data is still there
+//   volume.json                                  the volume's `VolumeShape`
 //
-// All facts are in the names, so one listing reads them.
+// All facts about copies are in the names, so one listing reads them.
 import { backupRoutes, isRepositoryName, type SavedCopy } from "@triarch/apimachinery";
 
 const objectTypes = ["data", "index", "keys", "locks", "snapshots"] as const;
@@ -32,6 +33,7 @@ export const fileNames = {
   sealedPassword: "password.age",
   plainPassword: "password.txt",
   pruneDue: "prune-due",
+  shape: "volume.json",
 } as const;
 export const prefixes = { key: "key-", recipients: "recipients-", unclaimed: "unclaimed-" } as const;
 

@@ -1,5 +1,5 @@
 // What the API thread sends to its gateway. The API thread has authorized the request, and the gateway reads no store.
-import { failure, StatusError, type CopyCommit } from "@triarch/apimachinery";
+import { failure, StatusError, type CopyCommit, type VolumeShape } from "@triarch/apimachinery";
 import type { VolumeSource } from "../policy/volumes.ts";
 import type { Copy, ResticTarget } from "./names.ts";
 import type { VolumeRetention } from "./retention.ts";
@@ -42,6 +42,12 @@ export interface OpenRepository {
   readonly isOwn: boolean;
 }
 
+export interface ListedRepository {
+  readonly name: string;
+  readonly copies: readonly Copy[];
+  readonly shape: VolumeShape | undefined;
+}
+
 export interface OwnRepository {
   readonly place: Place;
   readonly repository: string;
@@ -66,10 +72,12 @@ export interface GatewayCalls {
   /** It may be repeated, also by two servers at once, as long as `prepared` is the same. */
   create(order: OwnRepository & { readonly keys: Keys; readonly prepared: NewRepository }): Promise<object>;
   /** @returns the newest copy */
-  commit(order: OwnRepository & { readonly commit: CopyCommit }): Promise<Copy>;
+  commit(
+    order: OwnRepository & { readonly commit: CopyCommit; readonly shape?: VolumeShape | undefined },
+  ): Promise<Copy>;
   claim(order: Places & { readonly claim: string }): Promise<{
     readonly location?: string | undefined;
-    readonly repositories: readonly { readonly name: string; readonly copies: readonly Copy[] }[];
+    readonly repositories: readonly ListedRepository[];
   }>;
   repositories(order: { readonly place: Place }): Promise<readonly string[]>;
   upkeep(order: Upkeep): Promise<{ readonly removedCopies: number }>;

@@ -1,6 +1,6 @@
 // Serves `backupRoutes` on the API thread. It decides, and the gateway does all that touches a destination.
 import { Readable } from "node:stream";
-import { jsonObjectOf, methodNotAllowed, pathNotFound, StatusError } from "@triarch/apimachinery";
+import { jsonObjectOf, methodNotAllowed, pathNotFound, StatusError, volumeShapeOf } from "@triarch/apimachinery";
 import type { ClaimRepositories, RepositoryAccess } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
@@ -107,7 +107,7 @@ export class VolumeRoutes {
     const { location, repositories } = await this.#parts.gateway.call("claim", { ...places, claim }, signal);
     return {
       location,
-      repositories: repositories.map(({ name, copies }) => ({ name, copies: copies.map(savedCopyOf) })),
+      repositories: repositories.map(({ name, copies, shape }) => ({ name, copies: copies.map(savedCopyOf), shape })),
     };
   }
 
@@ -162,7 +162,8 @@ export class VolumeRoutes {
     const { settings, repository, grant, signal } = call;
     const { gateway, server, platform } = this.#parts;
     const [commit, place] = [parseCommit(body, platform.clock.nowMs()), requireSaving(settings)];
-    const newest = await gateway.call("commit", { place, repository, commit }, signal);
+    const shape = grant.volume && volumeShapeOf(grant.volume);
+    const newest = await gateway.call("commit", { place, repository, commit, shape }, signal);
     const location = locationOf(place.destination);
     if (grant.volume !== undefined) await recordCommit(server.objects, grant.volume, { commit, newest, location });
     return {};

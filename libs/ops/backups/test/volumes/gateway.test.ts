@@ -120,3 +120,19 @@ t.test("a share that hangs fails the call, and a source serves a restore meanwhi
     t.rejects(open(true, "shop/db/other"), /does not respond/, "it is not taken for absent"),
   ]);
 });
+
+t.test("a claim's listing has the shape of its volume at the last commit", async (t) => {
+  const { own, folder } = await created(t);
+  const commit = { snapshot: "b".repeat(64), atMs: 1, currentAtMs: 1, isPoint: true, sizeBytes: 1 };
+  await mkdir(join(folder, "snapshots"));
+  await writeFile(join(folder, "snapshots", commit.snapshot), "x");
+  const order = { own: own.place, sources: [], skipsFailures: false, claim: "shop/db" };
+  const listedShape = async () => (await gateway.claim(order)).repositories.map(({ shape }) => shape);
+  for (const capacity of ["50Gi", "80Gi"]) {
+    const shape = { capacity, accessModes: ["ReadWriteOncePod"], storageClassName: "fast", isLimited: true };
+    await gateway.commit({ ...own, commit, shape });
+    t.same(await listedShape(), [shape]);
+  }
+  await writeFile(join(folder, "volume.json"), '{"capacity":1}');
+  t.same(await listedShape(), [undefined], "a damaged file hides no copy");
+});

@@ -53,8 +53,14 @@ export async function readClaimCopies(
   const volume = place.volume?.metadata?.name ?? "";
   const copies = inCopyOrder([
     ...pointsAtMs.map((atMs) => ({ kind: "point" as const, volume, atMs })),
-    ...repositories.flatMap(({ name, copies: listed }) =>
-      listed.map((copy) => ({ ...copy, kind: "saved" as const, repository: name, volume: name.split("/")[2] ?? "" })),
+    ...repositories.flatMap(({ name, copies: listed, shape }) =>
+      listed.map((copy) => ({
+        ...copy,
+        kind: "saved" as const,
+        repository: name,
+        volume: name.split("/")[2] ?? "",
+        ...(shape && { shape }),
+      })),
     ),
   ]);
   const unknown = {

@@ -1,9 +1,14 @@
 // Chooses what a volume's files are restored from. Pure.
-import type { FileSource, SavedCopy } from "@triarch/apimachinery";
+import type { FileSource, SavedCopy, VolumeShape } from "@triarch/apimachinery";
 
 export type VolumeCopy =
   | { readonly kind: "point"; readonly volume: string; readonly atMs: number }
-  | ({ readonly kind: "saved"; readonly volume: string; readonly repository: string } & SavedCopy);
+  | ({
+      readonly kind: "saved";
+      readonly volume: string;
+      readonly repository: string;
+      readonly shape?: VolumeShape;
+    } & SavedCopy);
 
 /** Newest first. A point precedes the copy that was saved of it, because it needs no download. */
 export function inCopyOrder(copies: readonly VolumeCopy[]): readonly VolumeCopy[] {

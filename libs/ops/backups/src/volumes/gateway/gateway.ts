@@ -5,7 +5,14 @@ import { assertDefined } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { locationOf } from "../../policy/volumes.ts";
 import { fileNames, type Copy } from "../names.ts";
-import { rejection, type GatewayCalls, type OwnRepository, type Place, type ResticOrder } from "../orders.ts";
+import {
+  rejection,
+  type GatewayCalls,
+  type ListedRepository,
+  type OwnRepository,
+  type Place,
+  type ResticOrder,
+} from "../orders.ts";
 import { derivedPassword } from "../passwords.ts";
 import { Destinations } from "./destinations.ts";
 import type { Objects } from "./objects.ts";
@@ -64,17 +71,21 @@ export class Gateway implements GatewayCalls {
   }
 
   async commit(order: Order<"commit">): Result<"commit"> {
-    return (await this.#folder(order)).commit(order.commit, this.#platform.clock.nowMs());
+    const folder = await this.#folder(order);
+    const newest = await folder.commit(order.commit, this.#platform.clock.nowMs());
+    if (order.shape !== undefined) await folder.recordShape(order.shape);
+    return newest;
   }
 
   async claim({ claim, ...places }: Order<"claim">): Result<"claim"> {
-    const found = new Map<string, readonly Copy[]>();
+    const found = new Map<string, ListedRepository>();
     let location: string | undefined;
     const collect = async (objects: Objects, { clusterId, destination }: Place): Promise<undefined> => {
       for (const repository of await foldersBelow(objects, [claim])) {
         if (found.has(repository) || !isRepositoryName(repository)) continue;
         const folder = await RepositoryFolder.read(objects, { clusterId, repository });
-        if (folder.exists) found.set(repository, folder.copies);
+        if (folder.exists)
+          found.set(repository, { name: repository, copies: folder.copies, shape: await folder.shape() });
       }
       if (found.size > 0) location ??= locationOf(destination);
     };
@@ -82,7 +93,7 @@ export class Gateway implements GatewayCalls {
       if (found.size === 0) throw error;
     });
     const first = places.own ?? places.sources[0];
-    const repositories = [...found].map(([name, copies]) => ({ name, copies }));
+    const repositories = [...found.values()];
     return { location: location ?? (first && locationOf(first.destination)), repositories };
   }
 

@@ -1,7 +1,8 @@
 // One repository's folder, as one listing of its top level shows it.
 import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
-import type { CopyCommit } from "@triarch/apimachinery";
+import { isDeepStrictEqual } from "node:util";
+import { parseVolumeShape, type CopyCommit, type VolumeShape } from "@triarch/apimachinery";
 import { ageEncrypter } from "../../io/age.ts";
 import { BackupError } from "../../io/errors.ts";
 import { copiesIn, copyName, fileNames, objectName, prefixes, savedCopyOf, valuesIn, type Copy } from "../names.ts";
@@ -44,9 +45,8 @@ export class RepositoryFolder {
   async password(keys: Keys): Promise<string> {
     const derived = derivedPassword(keys, valuesIn(this.names, prefixes.key), this.#identity);
     if (derived !== undefined) return derived;
-    const isThere = this.names.includes(fileNames.plainPassword);
-    const stored = isThere ? await this.objects.read(this.#pathOf(fileNames.plainPassword)) : undefined;
-    if (stored !== undefined) return (await text(stored.chunks)).trim();
+    const stored = await this.#readText(fileNames.plainPassword);
+    if (stored !== undefined) return stored.trim();
     throw new BackupError(
       `this server's keyring lacks the key of the repository ${this.repository}; restore the cluster with the newest recovery files, or open the repository with age and restic`,
     );
@@ -95,6 +95,15 @@ export class RepositoryFolder {
     return copy;
   }
 
+  async shape(): Promise<VolumeShape | undefined> {
+    return parseVolumeShape(await this.#readText(fileNames.shape));
+  }
+
+  async recordShape(shape: VolumeShape): Promise<void> {
+    if (isDeepStrictEqual(await this.shape(), shape)) return;
+    await this.objects.write(this.#pathOf(fileNames.shape), Buffer.from(`${JSON.stringify(shape)}\n`));
+  }
+
   mark(name: string): Promise<void> {
     return this.objects.write(this.#pathOf(name), markerContent);
   }
@@ -102,6 +111,11 @@ export class RepositoryFolder {
   /** @returns false if the bucket denies it */
   remove(name: string): Promise<boolean> {
     return this.objects.remove(this.#pathOf(name));
+  }
+
+  async #readText(name: string): Promise<string | undefined> {
+    const stored = this.names.includes(name) ? await this.objects.read(this.#pathOf(name)) : undefined;
+    return stored && text(stored.chunks);
   }
 
   #hasPasswordFile({ recipients, isPlain }: Keys): boolean {
