@@ -5,6 +5,7 @@ import { Readable } from "node:stream";
 import t from "tap";
 import { systemPlatform as platform, type Platform } from "@triarch/platform";
 import { compareTrees, plainHome, pooledHome, Staging, Switcher, type Home } from "../src/index.ts";
+import { digHoles } from "../src/restic/holes.ts";
 import { describeTree, isolate, sh, signal, TestPool } from "./support/test-pool.ts";
 
 const skip = isolate(import.meta.filename);
@@ -62,6 +63,24 @@ t.test("a file, a missing folder and a whole volume are restored, and each can b
     await undo(6);
     t.equal(describeTree(`${home.path}/`), before);
   }
+});
+
+t.test("files of any size get their holes back, and keep their attributes", { skip }, async (t) => {
+  const { work, data } = await (await TestPool.create(t)).addVolume("sparse");
+  const capability = "0x0100000200200000000000000000000000000000";
+  sh(
+    `cd "$1"; echo text > plain; seq 5000 > dense
+    for size in 8K 1000K 1M 3M; do
+      file="-a b $size"; { head -c "$size" /dev/zero; echo end; } > "./$file"
+      chown 5:6 "./$file"; chmod 4555 "./$file"; setfattr -n security.capability -v "$2" "./$file"
+    done`,
+    data,
+    capability,
+  );
+  const [before, names] = [describeTree(data), sh('ls "$1"', work)];
+  await digHoles(platform, work, signal);
+  t.equal(sh('cd "$1"; sync -f .; du -k -- -a* | cut -f1 | xargs', data), "4 4 4 4");
+  t.same([describeTree(data), sh('ls "$1"', work)], [before, names]);
 });
 
 t.test("no path leads through a link, at either end", { skip }, async (t) => {

@@ -10,9 +10,8 @@ import {
 import { messageOf, utf8Text } from "@triarch/base";
 import type { BalancedKubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
-import { runProgram, script } from "../programs/program.ts";
-import { confined } from "../programs/sandbox.ts";
 import { hasVolumeFailure, VolumeError } from "../programs/volume-error.ts";
+import { digHoles } from "./holes.ts";
 import { failureText, startResticRelay } from "./relay.ts";
 import { findRestic, runRestic, type ResticRun } from "./restic.ts";
 
@@ -110,9 +109,7 @@ export class Repository {
       // restic 0.14 reports no progress of its own.
       (bytes) => restoresHoles || onProgress?.((downloadedBytes += bytes), copy.sizeBytes),
     );
-    if (restoresHoles || confinement === undefined) return;
-    const digging = confined(confinement, script(digHoles));
-    await runProgram(this.#platform, digging, { signal: this.#signal, purpose: "restore the files' holes" });
+    if (isConfined) await digHoles(this.#platform, target, this.#signal);
   }
 
   /** Before 0.15, restic prints only the start of the id. */
@@ -176,10 +173,3 @@ export class Repository {
     throw new VolumeError(statusCode < 500 ? "rejected" : "unavailable", failureText(statusCode, utf8Text(body)));
   }
 }
-
-/** Digging changes a file's time, so that is put back. */
-const digHoles = `
-find /target -type f -size +1M -printf '%T@\\0%p\\0' | while IFS= read -rd '' time && IFS= read -rd '' file; do
-  fallocate --dig-holes -- "$file"
-  touch -m -d "@$time" -- "$file"
-done`;
