@@ -62,7 +62,7 @@ export interface Upkeep extends OwnRepository {
 
 /** Each is a POST of JSON to `/NAME`. */
 export interface GatewayCalls {
-  /** `ownCopies` is absent unless the own destination has responded. `maySeal` lets it renew `password.age`. */
+  /** `ownCopies` is absent unless the own destination has responded. `maySeal` marks a save, which renews `password.age` and checks for deleted folders. */
   open(order: Places & { readonly repository: string; readonly keys: Keys; readonly maySeal: boolean }): Promise<{
     readonly found?: OpenRepository | undefined;
     readonly ownCopies?: readonly Copy[] | undefined;

@@ -20,11 +20,12 @@ const [repository, clusterId] = ["shop/db/pv-1", "c0ffee"];
 const keys = { volumeKeys: [{ name: "k", secret: "AAAA" }], recipients: ["age1x"], isPlain: false };
 const copy = { snapshot: "a".repeat(64), atMs: 1, receivedAtMs: 2, isPoint: true, sizeBytes: 3 };
 const inRepository = ["config", "key-k", "password.age", `recipients-${recipientsDigest(keys)}`, copyName(copy)];
-const packs = Array.from({ length: 5_000 }, (_, i) => `data/00/${i}`);
+const packs = Array.from({ length: 5_000 }, (_, i) => `data/${i % 250}/${i}`);
+const ofRestic = ["keys/k", "index/i", `snapshots/${copy.snapshot}`, ...packs];
 const backups = ["changes/triarch-1.seg", "recovery/triarch-1.age", "triarch-1.db"];
 const names = [
   ...backups,
-  ...[...inRepository, ...packs].map((name) => `volumes/${clusterId}/${repository}/${name}`),
+  ...[...inRepository, ...ofRestic].map((name) => `volumes/${clusterId}/${repository}/${name}`),
 ].sort();
 /** The number of names in each response. */
 let responses: number[] = [];
@@ -47,7 +48,9 @@ const server = createServer((request, response) => {
         .end("<Error><Code>InvalidRequest</Code><Message>Content-MD5 is required</Message></Error>");
     const next =
       first + page.length < all.length ? `<NextContinuationToken>${first + page.length}</NextContinuationToken>` : "";
-    return response.end(`<R>${page.map((name) => `<Contents><Key>${name}</Key></Contents>`).join("")}${next}</R>`);
+    const folders = prefix.endsWith("/data/") ? `<CommonPrefixes><Prefix>${prefix}0/</Prefix></CommonPrefixes>` : "";
+    const contents = page.map((name) => `<Contents><Key>${name}</Key></Contents>`).join("");
+    return response.end(`<R>${contents}${folders}${next}</R>`);
   });
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
@@ -69,7 +72,7 @@ t.test("an audit takes one short request beside any number of volumes' files", a
   t.same(responses, [1_000, 53]);
 });
 
-t.test("an unchanged volume takes two requests", async (t) => {
+t.test("an unchanged volume takes seven listings, however many packs it has", async (t) => {
   const gateway = new Gateway(platform, new AbortController().signal);
   const place = { destination: { kind: "bucket", s3 }, clusterId } as const;
   const { found } = await gateway.open({
@@ -82,7 +85,7 @@ t.test("an unchanged volume takes two requests", async (t) => {
   });
   t.same(found?.copies, [copy]);
   t.same(await gateway.commit({ place, repository, commit: { ...copy, currentAtMs: 9 } }), copy);
-  t.same(responses, [5, 5]);
+  t.same(responses, [5, 1, 1, 0, 20, 1, 5]);
 });
 
 t.test("a stream gets a checksum once the bucket has demanded one", async (t) => {

@@ -136,3 +136,34 @@ t.test("a claim's listing has the shape of its volume at the last commit", async
   await writeFile(join(folder, "volume.json"), '{"capacity":1}');
   t.same(await listedShape(), [undefined], "a damaged file hides no copy");
 });
+
+t.test("a save notices that folders of its repository were deleted", async (t) => {
+  const id = "b".repeat(64);
+  const openAfterLoss = async (t: Test, lost: readonly string[]) => {
+    const { own, folder } = await created(t);
+    for (const name of ["snapshots", "index", "data/bb"]) {
+      await mkdir(join(folder, name), { recursive: true });
+      await writeFile(join(folder, name, id), "x");
+    }
+    await gateway.commit({ ...own, commit: { snapshot: id, atMs: 1, currentAtMs: 1, isPoint: true, sizeBytes: 1 } });
+    for (const name of lost) await rm(join(folder, name), { recursive: true });
+    const order = { own: own.place, sources: [], skipsFailures: false, repository, keys, maySeal: true };
+    return { own, open: () => gateway.open(order) };
+  };
+  await t.test("none", async (t) => {
+    t.equal((await (await openAfterLoss(t, [])).open()).found?.copies.length, 1);
+  });
+  await t.test("a copy without its snapshot is saved again", async (t) => {
+    t.same((await (await openAfterLoss(t, ["snapshots"])).open()).found?.copies, []);
+  });
+  for (const lost of ["keys", "index", `data/bb/${id}`])
+    await t.test(`nothing is added without ${lost.slice(0, 7)}`, async (t) => {
+      await t.rejects((await openAfterLoss(t, [lost])).open(), /has lost the files in .*put them back/);
+    });
+  await t.test("an emptied one is created again", async (t) => {
+    const { own, open } = await openAfterLoss(t, ["keys", "index", "data", "snapshots"]);
+    t.same(await open(), { found: undefined, ownCopies: [] });
+    await gateway.create({ ...own, prepared });
+    t.same((await open()).found?.copies, []);
+  });
+});

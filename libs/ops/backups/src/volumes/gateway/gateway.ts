@@ -49,10 +49,12 @@ export class Gateway implements GatewayCalls {
     const found = await this.#destinations.find(places, async (objects, place) => {
       const folder = await RepositoryFolder.read(objects, { clusterId: place.clusterId, repository });
       const isOwn = place === places.own;
-      if (isOwn) ownCopies = folder.exists ? folder.copies : [];
-      if (!folder.exists) return undefined;
-      if (isOwn && maySeal) await folder.seal(keys);
-      return { password: await folder.password(keys), copies: folder.copies, isOwn };
+      const isSave = isOwn && maySeal;
+      const copies = !folder.exists ? undefined : isSave ? await folder.checkBeforeSave() : folder.copies;
+      if (isOwn) ownCopies = copies ?? [];
+      if (copies === undefined) return undefined;
+      if (isSave) await folder.seal(keys);
+      return { password: await folder.password(keys), copies, isOwn };
     });
     for (const key of this.#located.keys()) if (key.startsWith(`${repository} `)) this.#located.delete(key);
     return { found, ownCopies };

@@ -52,6 +52,28 @@ export class RepositoryFolder {
     );
   }
 
+  /**
+   * restic trusts its index, so a save into a repository whose folders were deleted would succeed and hold no files.
+   * Single packs that are missing are left to the restore drill.
+   *
+   * @returns the copies whose snapshots exist. Undefined: nothing was left, and the repository must be created again.
+   * @throws BackupError if a part is left, which may be of use once the rest is put back
+   */
+  async checkBeforeSave(): Promise<Copy[] | undefined> {
+    const { copies } = this;
+    const lost: string[] = [];
+    for (const name of ["keys/", "index/", "data/"]) if (!(await this.#hasFiles(name))) lost.push(name);
+    if (copies.length === 0 && !lost.includes("keys/")) return copies;
+    const { objects } = await this.objects.list(this.#pathOf("snapshots/"), "flat");
+    const snapshots = new Set(objects.map(({ name }) => name));
+    if (lost.length === 0) return copies.filter(({ snapshot }) => snapshots.has(snapshot));
+    const isEmpty = snapshots.size === 0 && lost.includes("index/") && lost.includes("data/");
+    if (isEmpty && (await this.remove(fileNames.config))) return undefined;
+    throw new BackupError(
+      `the repository ${this.repository} has lost the files in ${lost.join(", ")}; put them back, or remove the whole folder`,
+    );
+  }
+
   /** Stores the password for the current recipients, unless it is. */
   async seal(keys: Keys): Promise<void> {
     if (!this.names.includes(prefixes.recipients + recipientsDigest(keys)) || !this.#hasPasswordFile(keys))
@@ -111,6 +133,14 @@ export class RepositoryFolder {
   /** @returns false if the bucket denies it */
   remove(name: string): Promise<boolean> {
     return this.objects.remove(this.#pathOf(name));
+  }
+
+  /** It stops at the first file, because a whole listing of `data/` can take many requests. */
+  async #hasFiles(folder: string): Promise<boolean> {
+    const { objects, folders } = await this.objects.list(this.#pathOf(folder), "flat");
+    if (objects.length > 0) return true;
+    for (const name of folders) if (await this.#hasFiles(`${folder}${name}/`)) return true;
+    return false;
   }
 
   async #readText(name: string): Promise<string | undefined> {
