@@ -160,6 +160,17 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
     t.equal(await inPod(cluster, "cat later; echo x > later"), "one");
   });
 
+  await t.test("a mistyped command changes nothing, and names the remedy", async (t) => {
+    const failure = async (...args: string[]) => {
+      const { exitCode, stderr } = await volume(...args);
+      return exitCode === 0 ? "it has succeeded" : stderr;
+    };
+    t.match(await failure("list", "data-db-0"), /no namespace data-db-0\n.*NAMESPACE.CLAIM/);
+    t.match(await failure("restore", claim, "--to-claim", "absent/a"), "kubectl create namespace absent");
+    t.match(await failure("restore", claim, "--path", "rows", "--path", "later", "--yes"), "takes one file or folder");
+    t.equal(await files(), second);
+  });
+
   const snapshot = cluster.file("snapshot");
   await cluster.mustTriarch(["volume", "backup", claim]);
   await cluster.mustTriarch(["snapshot", "save", snapshot]);

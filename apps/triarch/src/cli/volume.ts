@@ -1,4 +1,4 @@
-import { Option, type Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import type { Platform } from "@triarch/platform";
 import { lazy } from "./action.ts";
 import { duration, json } from "./options.ts";
@@ -28,7 +28,7 @@ export function registerVolumeCommands(platform: Platform, program: Command): vo
     .argument("<claim>", "NAMESPACE/NAME")
     .option("--to-time <time>", 'the newest copy that is not later than this: RFC 3339, a local time, or "10m ago"')
     .addOption(option("--latest", "the newest copy (default)", "toTime"))
-    .option("--path <path>", "only this file or folder, from the volume's root")
+    .option("--path <path>", "only this file or folder, from the volume's root", onlyPath)
     .option("--to-claim <name>", "create this claim with the files; NAME or NAMESPACE/NAME")
     .addOption(
       option(
@@ -72,4 +72,10 @@ export function registerVolumeCommands(platform: Platform, program: Command): vo
     .option("--node <name>", "move the claim to this node, and delete its pods on any other")
     .addOption(timeout.argParser(duration).default(duration("1m"), "1m"))
     .action(lazy(platform, async () => (await commands()).acceptEmptyCommand));
+}
+
+/** Otherwise the last one would win, and the other files would silently stay missing. */
+function onlyPath(path: string, previous: string | undefined): string {
+  if (previous === undefined) return path;
+  throw new InvalidArgumentError("--path takes one file or folder. Repeat the command for each, or pass their folder.");
 }

@@ -1,4 +1,6 @@
 // The decisions of `triarch volume list`, `backup` and `restore`.
+import { homedir } from "node:os";
+import { join, resolve } from "node:path";
 import t from "tap";
 import {
   fileRestore,
@@ -106,6 +108,12 @@ t.test("claims, paths and times as people type them", async (t) => {
   t.same(
     ["b", "test/b"].map((toClaim) => parse({ toClaim }).toClaim?.key),
     ["shop/b", "test/b"],
+  );
+  t.throws(() => parse({ toClaim: "Rescue" }), failing("usage", /lowercase/));
+  t.throws(() => parseClaimName("shop/a/file"), failing("usage", /--path/));
+  t.same(
+    [parse({ toDir: "~/a b/" }).toDir, parse({ fromDir: "~" }).fromDir, parse({ toDir: "./~" }).toDir],
+    [join(homedir(), "a b"), homedir(), resolve("~")],
   );
   t.equal(parse({ toTime: "2020-01-02 04:00 CET" }).asOfMs, Date.UTC(2020, 0, 2, 3));
   t.equal(parse({ toTime: "1h ago" }).digest, parse({ toTime: "1h ago" }).digest);

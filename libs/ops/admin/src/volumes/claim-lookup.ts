@@ -31,14 +31,30 @@ const label = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
 const namespacePattern = new RegExp(`^(?=.{1,63}$)${label}$`);
 const namePattern = new RegExp(`^(?=.{1,253}$)${label}(?:\\.${label})*$`);
 
-/** @param namespace of a name without one. @throws OperationError "usage" */
-export function parseClaimName(typed: string, defaultNamespace?: string): ClaimName {
+/** @throws OperationError "usage" */
+export function parseClaimName(typed: string): ClaimName {
+  const name = claimNameOf(typed, undefined);
+  if (name !== undefined) return name;
+  const hasPath = /\/.+\/./.test(typed.trim().replace(kindPrefix, ""));
+  const remedy = hasPath ? "pass a path in the volume with --path" : "`triarch volume list` shows the claims";
+  throw usageError(`${JSON.stringify(typed)} is not NAMESPACE/CLAIM`, remedy);
+}
+
+/** @param defaultNamespace of a name without one. @throws OperationError "usage" */
+export function parseNewClaimName(typed: string, defaultNamespace: string): ClaimName {
+  const name = claimNameOf(typed, defaultNamespace);
+  if (name !== undefined) return name;
+  throw usageError(
+    `${JSON.stringify(typed)} is not a valid name for a claim`,
+    "write NAME or NAMESPACE/NAME, with lowercase letters, digits and hyphens",
+  );
+}
+
+function claimNameOf(typed: string, defaultNamespace: string | undefined): ClaimName | undefined {
   const parts = typed.trim().replace(kindPrefix, "").replace(/\/$/, "").split("/");
   const [namespace = "", name = "", ...rest] = parts.length === 1 ? [defaultNamespace, ...parts] : parts;
-  if (namespacePattern.test(namespace) && namePattern.test(name) && rest.length === 0)
-    return { namespace, name, key: `${namespace}/${name}` };
-  const remedy = rest.length > 0 ? "pass a path in the volume with --path" : "`triarch volume list` shows the claims";
-  throw usageError(`${JSON.stringify(typed)} is not NAMESPACE/CLAIM`, remedy);
+  const isValid = namespacePattern.test(namespace) && namePattern.test(name) && rest.length === 0;
+  return isValid ? { namespace, name, key: `${namespace}/${name}` } : undefined;
 }
 
 /** A namespace, or one claim. @throws OperationError "usage" */
@@ -47,6 +63,12 @@ export function parseClaimSelection(typed: string): { readonly namespace: string
   if (namespacePattern.test(namespace)) return { namespace };
   const claim = parseClaimName(typed);
   return { namespace: claim.namespace, claim };
+}
+
+/** @throws OperationError "notFound" */
+export async function requireNamespace(client: Pick<KubeClient, "get">, name: string, remedy: string): Promise<void> {
+  if ((await client.get(resourceRefs.namespaces, { name }).catch(ignoreNotFound)) === undefined)
+    throw new OperationError("notFound", `there is no namespace ${name}`, { remedy });
 }
 
 export async function findClaim(client: Pick<KubeClient, "get">, name: ClaimName): Promise<FoundClaim> {

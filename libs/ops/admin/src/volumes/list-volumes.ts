@@ -4,7 +4,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { readClaimCopies, type ClaimCopies } from "@triarch/recovery";
 import { OperationError } from "@triarch/reporting";
 import type { ClaimFacts } from "./claim-facts.ts";
-import { findClaim, parseClaimSelection } from "./claim-lookup.ts";
+import { findClaim, parseClaimSelection, requireNamespace } from "./claim-lookup.ts";
 import { readClaimFacts } from "./read-claims.ts";
 
 export interface VolumeListing {
@@ -34,6 +34,8 @@ export async function listVolumes(
     .filter((claim) => one === undefined || claim === one.key)
     .toSorted()
     .map((claim) => byClaim.get(claim) ?? { kind: "unbound" as const, claim });
+  if (selection !== undefined && one === undefined && claims.length === 0)
+    await requireNamespace(client, selection.namespace, "name a claim, also a deleted one, as NAMESPACE/CLAIM");
   if (one === undefined) return { claims };
   const known = await readClaimCopies(client, { ...(await findClaim(client, one)), claim: one.key }, signal);
   if (claims.length > 0 || known.copies.length > 0) return { claims, history: { ...known, claim: one.key } };

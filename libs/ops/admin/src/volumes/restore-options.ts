@@ -5,7 +5,7 @@ import type { BalancedKubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { parseTime, systemNow } from "@triarch/recovery";
 import { usageError, type Progress } from "@triarch/reporting";
-import { parseClaimName, type ClaimName } from "./claim-lookup.ts";
+import { parseClaimName, parseNewClaimName, type ClaimName } from "./claim-lookup.ts";
 import { commandDigest } from "./restore-request.ts";
 
 /** As typed. The command line rejects those that exclude each other. */
@@ -76,11 +76,13 @@ export function parseRestoreOptions(
   const path = volumePathOf(options.path ?? "");
   if (path === undefined)
     throw usageError(`the path ${JSON.stringify(options.path)} has ".."`, "write it from the volume's root");
-  const absolute = (given: string | undefined) => given && resolve(given);
+  // A shell leaves the tilde of `--to-dir=~/x` as it is.
+  const absolute = (given: string | undefined) =>
+    given && (/^~(\/|$)/.test(given) ? resolve(platform.os.homedir(), `.${given.slice(1)}`) : resolve(given));
   const parsed = {
     claim,
     path: path || undefined,
-    toClaim: options.toClaim === undefined ? undefined : parseClaimName(options.toClaim, claim.namespace),
+    toClaim: options.toClaim === undefined ? undefined : parseNewClaimName(options.toClaim, claim.namespace),
     toDir: absolute(options.toDir),
     fromDir: absolute(options.fromDir),
     node: options.node?.trim(),

@@ -20,7 +20,7 @@ import {
 import { resourceRefs } from "@triarch/client";
 import { sourceOf, type VolumeCopy } from "@triarch/recovery";
 import { OperationError } from "@triarch/reporting";
-import { findClaim, type ClaimName, type FoundClaim } from "./claim-lookup.ts";
+import { findClaim, requireNamespace, type ClaimName, type FoundClaim } from "./claim-lookup.ts";
 import { nodeForNewClaim } from "./restore-choice.ts";
 import { subjectOf, type RestoreContext, type RestoreIntent, type VolumeRestoreOutcome } from "./restore-options.ts";
 import { interruptedRequestOf, newRequestId, withAwaitedRestore } from "./restore-request.ts";
@@ -68,6 +68,8 @@ async function createVolume(
   context: RestoreContext,
 ): Promise<PersistentVolume> {
   const { platform, client } = context;
+  const { namespace } = intent.toClaim;
+  await requireNamespace(client, namespace, `create it with \`kubectl create namespace ${namespace}\``);
   const { items: nodes } = await client.list<Node>(resourceRefs.nodes);
   const { items: classes } = await client.list<StorageClass>(resourceRefs.storageClasses);
   const own = found.volume && localPathNode(found.volume);
@@ -80,7 +82,7 @@ async function createVolume(
   const id = newRequestId(intent.digest, platform.clock.nowMs(), platform.random.bytes(4).toString("hex"));
   const sized = { ...blank, spec: { ...blank.spec, capacity: { storage: sizeFor(copy, source) } } };
   const volume = withAwaitedRestore(placedOn(node, sized), { id, source: sourceOf(copy), path: intent.path });
-  // A missing namespace or a quota must not leave a volume behind.
+  // A quota must not leave a volume behind.
   await client.create(claimRef, claimFor(volume), { dryRun: true });
   context.announce(
     `Restoring ${subjectOf(intent)} from ${text}, into the new claim ${intent.toClaim.key} on ${node.metadata?.name}.`,
