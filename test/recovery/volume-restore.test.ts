@@ -168,6 +168,10 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
     t.match(await failure("list", "data-db-0"), /no namespace data-db-0\n.*NAMESPACE.CLAIM/);
     t.match(await failure("restore", claim, "--to-claim", "absent/a"), "kubectl create namespace absent");
     t.match(await failure("restore", claim, "--path", "rows", "--path", "later", "--yes"), "takes one file or folder");
+    const [empty, file] = [cluster.file("empty"), cluster.file("db.yaml")];
+    await mkdir(empty);
+    t.match(await failure("restore", claim, "--from-dir", empty, "--yes"), /is empty.*\n.*mounted/);
+    t.match(await failure("restore", claim, "--from-dir", file, "--path", "uploads/", "--yes"), "--path uploads/NAME");
     t.equal(await files(), second);
   });
 

@@ -111,6 +111,10 @@ export class Restores {
       const isPresent = await staging.finish();
       if (!isPresent && replaced === undefined)
         throw new VolumeError("notFound", `the copy has no ${path ?? "root folder"}; paths begin at the volume's root`);
+      // As with cp, the operator means to put the file into the folder.
+      const isPartialUpload = request.source.kind === "upload" && existing !== undefined && path !== undefined;
+      if (isPartialUpload && (await this.#switcher(home).replacesFolderByFile(path)))
+        throw new VolumeError("invalid", `${path} is a folder, which the file would replace; pass --path ${path}/NAME`);
       const step = { id: request.id, path, ofMs, atMs: Math.floor(platform.clock.nowMs()) };
       if (existing === undefined) await this.#switcher(home).create(step);
       else await this.#place(kept, home, { step, isPresent }, () => report({ state: "stoppingPods", ofMs }), signal);

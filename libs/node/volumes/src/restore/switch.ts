@@ -85,6 +85,13 @@ export class Switcher {
     throw new VolumeError("invalid", `${cause}; restore that parent, or give the path that the link leads to`);
   }
 
+  /** Whether the path is a folder in the volume, and something else in the staged files. */
+  async replacesFolderByFile(path: string): Promise<boolean> {
+    const text = `
+      if has "$live" "$1" && is_folder "$live/$1" && ! is_folder "staged/data/$1"; then printf yes; fi`;
+    return (await this.#run("examine the volume", this.#confined(text, path))) === "yes";
+  }
+
   /** For a volume without a directory. */
   async create(step: Switch): Promise<void> {
     const { kind, data, work } = this.#home;

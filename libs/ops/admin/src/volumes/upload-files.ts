@@ -35,6 +35,12 @@ export async function openUpload(
   const isFolder = (await files.stat(source)).isDirectory();
   if (!isFolder && path === undefined)
     throw usageError(`${given} is not a folder`, "pass its place in the volume with --path, or unpack it first");
+  // tar reports a folder that cannot be read.
+  if (isFolder && (await files.readdir(source).catch(() => undefined))?.length === 0)
+    throw usageError(
+      `${given} is empty, so the restore would only delete files`,
+      "check --from-dir, and that its disk is mounted",
+    );
   return async ({ node, volume, id }: UploadTarget, onDetail: (text: string) => void): Promise<void> => {
     using silence = withinSilence(platform, node, signal);
     let sentBytes = 0;
