@@ -84,7 +84,10 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
 
   await t.test("a file, and the whole volume, come back in place and can be undone", async (t) => {
     t.match(await volume("restore", claim, "--to-time", firstTime), { exitCode: 1, stderr: /not confirmed/ });
-    t.match(await restore("--to-time", firstTime, "--path", "/uploads//a", "--yes"), / --undo\n$/);
+    t.match(
+      await restore("--to-time", firstTime, "--path", "/uploads//a", "--yes"),
+      /If the path exists[^]* --undo\n$/,
+    );
     t.equal(await files(), "./later=x\n./rows=two\n./uploads/a=first");
     await restore("--undo", "--yes");
     t.equal(await files(), second);

@@ -67,7 +67,8 @@ async function request(
   announce(text);
   if (target !== undefined) announce(`The volume moves to ${target.metadata?.name}.`);
   if (isPending) announce("This ends another restore of the volume, which has not finished.");
-  if (!isMissing) announce("The containers that use the volume restart. What is replaced is kept for --undo.");
+  const restart = intent.path === undefined ? "The containers" : "If the path exists, the containers";
+  if (!isMissing) announce(`${restart} that use the volume restart. What is replaced is kept for --undo.`);
   if (!isMissing) await context.confirm();
   const id = newRequestId(intent.digest, platform.clock.nowMs(), platform.random.bytes(4).toString("hex"));
   // Nobody has agreed to replace a directory that comes back meanwhile.
