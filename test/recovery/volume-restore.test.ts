@@ -84,7 +84,10 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
 
   await t.test("a file, and the whole volume, come back in place and can be undone", async (t) => {
     t.match(await volume("restore", claim, "--to-time", firstTime), { exitCode: 1, stderr: /not confirmed/ });
-    t.match(await restore("--to-time", firstTime, "--path", "/uploads//a", "--yes"), / --undo\n$/);
+    t.match(
+      await restore("--to-time", firstTime, "--path", "/uploads//a", "--yes"),
+      /If the path exists[^]* --undo\n$/,
+    );
     t.equal(await files(), "./later=x\n./rows=two\n./uploads/a=first");
     await restore("--undo", "--yes");
     t.equal(await files(), second);
@@ -117,6 +120,34 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
     t.match(await volume("restore", claim, "--to-claim", "data-db-0"), { exitCode: 1, stderr: /exists/ });
   });
 
+  await t.test("a deleted claim comes back with its size and access mode, so its manifest still applies", async (t) => {
+    const spec = { accessModes: ["ReadWriteOncePod"], resources: { requests: { storage: "300Mi" } } };
+    const metadata = { name: "small", namespace: "shop" };
+    const container = {
+      name: "small",
+      image: localImage,
+      command: ["sleep", "1000"],
+      volumeMounts: [{ name: "data", mountPath: "/data" }],
+    };
+    const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "small" } }];
+    const [claimFile, podFile] = [cluster.file("claim.json"), cluster.file("pod.json")];
+    await writeFile(claimFile, JSON.stringify({ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata, spec }));
+    const podSpec = { containers: [container], volumes, terminationGracePeriodSeconds: 0 };
+    await writeFile(podFile, JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata, spec: podSpec }));
+    await kubectl(`apply -f ${claimFile} -f ${podFile}`);
+    await kubectl("-n shop wait --for=condition=Ready pod/small");
+    await until(
+      "the backup",
+      patienceMs,
+      async () => (await volume("backup", "shop/small")).exitCode === 0 || undefined,
+    );
+    await kubectl(`delete -f ${podFile} -f ${claimFile}`);
+    await cluster.mustTriarch(["volume", "restore", "shop/small", "--to-claim", "small"]);
+    t.match((await cluster.get<PersistentVolumeClaim>("-n", "shop", "pvc", "small")).spec, spec);
+    await kubectl(`apply -f ${claimFile}`);
+    await kubectl(`delete -f ${claimFile}`);
+  });
+
   await t.test("to a private folder, and from one", async (t) => {
     const out = cluster.file("out");
     await restore("--to-time", firstTime, "--to-dir", out);
@@ -130,6 +161,21 @@ await t.test("the files of a claim", { timeout, skip }, async (t) => {
     await restore("--undo", "--yes");
     await restore("--from-dir", join(out, "data/rows"), "--path", "later", "--yes");
     t.equal(await inPod(cluster, "cat later; echo x > later"), "one");
+  });
+
+  await t.test("a mistyped command changes nothing, and names the remedy", async (t) => {
+    const failure = async (...args: string[]) => {
+      const { exitCode, stderr } = await volume(...args);
+      return exitCode === 0 ? "it has succeeded" : stderr;
+    };
+    t.match(await failure("list", "data-db-0"), /no namespace data-db-0\n.*NAMESPACE.CLAIM/);
+    t.match(await failure("restore", claim, "--to-claim", "absent/a"), "kubectl create namespace absent");
+    t.match(await failure("restore", claim, "--path", "rows", "--path", "later", "--yes"), "takes one file or folder");
+    const [empty, file] = [cluster.file("empty"), cluster.file("db.yaml")];
+    await mkdir(empty);
+    t.match(await failure("restore", claim, "--from-dir", empty, "--yes"), /is empty.*\n.*mounted/);
+    t.match(await failure("restore", claim, "--from-dir", file, "--path", "uploads/", "--yes"), "--path uploads/NAME");
+    t.equal(await files(), second);
   });
 
   const snapshot = cluster.file("snapshot");

@@ -1,7 +1,8 @@
 // One repository's folder, as one listing of its top level shows it.
 import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
-import type { CopyCommit } from "@triarch/apimachinery";
+import { isDeepStrictEqual } from "node:util";
+import { parseVolumeShape, type CopyCommit, type VolumeShape } from "@triarch/apimachinery";
 import { ageEncrypter } from "../../io/age.ts";
 import { BackupError } from "../../io/errors.ts";
 import { copiesIn, copyName, fileNames, objectName, prefixes, savedCopyOf, valuesIn, type Copy } from "../names.ts";
@@ -44,11 +45,32 @@ export class RepositoryFolder {
   async password(keys: Keys): Promise<string> {
     const derived = derivedPassword(keys, valuesIn(this.names, prefixes.key), this.#identity);
     if (derived !== undefined) return derived;
-    const isThere = this.names.includes(fileNames.plainPassword);
-    const stored = isThere ? await this.objects.read(this.#pathOf(fileNames.plainPassword)) : undefined;
-    if (stored !== undefined) return (await text(stored.chunks)).trim();
+    const stored = await this.#readText(fileNames.plainPassword);
+    if (stored !== undefined) return stored.trim();
     throw new BackupError(
       `this server's keyring lacks the key of the repository ${this.repository}; restore the cluster with the newest recovery files, or open the repository with age and restic`,
+    );
+  }
+
+  /**
+   * restic trusts its index, so a save into a repository whose folders were deleted would succeed and hold no files.
+   * Single packs that are missing are left to the restore drill.
+   *
+   * @returns the copies whose snapshots exist. Undefined: nothing was left, and the repository must be created again.
+   * @throws BackupError if a part is left, which may be of use once the rest is put back
+   */
+  async checkBeforeSave(): Promise<Copy[] | undefined> {
+    const { copies } = this;
+    const lost: string[] = [];
+    for (const name of ["keys/", "index/", "data/"]) if (!(await this.#hasFiles(name))) lost.push(name);
+    if (copies.length === 0 && !lost.includes("keys/")) return copies;
+    const { objects } = await this.objects.list(this.#pathOf("snapshots/"), "flat");
+    const snapshots = new Set(objects.map(({ name }) => name));
+    if (lost.length === 0) return copies.filter(({ snapshot }) => snapshots.has(snapshot));
+    const isEmpty = snapshots.size === 0 && lost.includes("index/") && lost.includes("data/");
+    if (isEmpty && (await this.remove(fileNames.config))) return undefined;
+    throw new BackupError(
+      `the repository ${this.repository} has lost the files in ${lost.join(", ")}; put them back, or remove the whole folder`,
     );
   }
 
@@ -95,6 +117,15 @@ export class RepositoryFolder {
     return copy;
   }
 
+  async shape(): Promise<VolumeShape | undefined> {
+    return parseVolumeShape(await this.#readText(fileNames.shape));
+  }
+
+  async recordShape(shape: VolumeShape): Promise<void> {
+    if (isDeepStrictEqual(await this.shape(), shape)) return;
+    await this.objects.write(this.#pathOf(fileNames.shape), Buffer.from(`${JSON.stringify(shape)}\n`));
+  }
+
   mark(name: string): Promise<void> {
     return this.objects.write(this.#pathOf(name), markerContent);
   }
@@ -102,6 +133,19 @@ export class RepositoryFolder {
   /** @returns false if the bucket denies it */
   remove(name: string): Promise<boolean> {
     return this.objects.remove(this.#pathOf(name));
+  }
+
+  /** It stops at the first file, because a whole listing of `data/` can take many requests. */
+  async #hasFiles(folder: string): Promise<boolean> {
+    const { objects, folders } = await this.objects.list(this.#pathOf(folder), "flat");
+    if (objects.length > 0) return true;
+    for (const name of folders) if (await this.#hasFiles(`${folder}${name}/`)) return true;
+    return false;
+  }
+
+  async #readText(name: string): Promise<string | undefined> {
+    const stored = this.names.includes(name) ? await this.objects.read(this.#pathOf(name)) : undefined;
+    return stored && text(stored.chunks);
   }
 
   #hasPasswordFile({ recipients, isPlain }: Keys): boolean {
