@@ -3,6 +3,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { needsPostgres, run } from "../../../libs/node/volumes/test/support/databases.ts";
 import { median, progress, range, short, table } from "../figures.ts";
+import { measureStandby } from "./standby-bench.ts";
 import { VolumeBench } from "./volume-bench.ts";
 
 interface Options {
@@ -19,18 +20,22 @@ const parts = {
   files: (bench: VolumeBench, note: Note, options: Options) => measureFiles(bench, note, options, 100_000),
   "large-database": (bench: VolumeBench, note: Note, options: Options) => measureDatabase(bench, note, options, 1_000),
   "large-files": (bench: VolumeBench, note: Note, options: Options) => measureFiles(bench, note, options, 1_000_000),
+  standby: (bench: VolumeBench, note: Note, options: Options) =>
+    measureStandby(bench, note, { ...options, scale: 130 }),
+  "large-standby": (bench: VolumeBench, note: Note, options: Options) =>
+    measureStandby(bench, note, { ...options, scale: 1_300 }),
 };
 
 export async function benchVolumes(options: Options): Promise<string> {
   if (needsPostgres !== false) throw new Error(needsPostgres);
   const values = new Map<string, number[]>();
-  await using bench = await VolumeBench.start();
   for (const [part, measure] of Object.entries(parts)) {
     if (!(options.only ?? "speed,database,files").split(",").includes(part)) continue;
     const note: Note = (name, value) => {
       values.set(`${part}: ${name}`, [...(values.get(`${part}: ${name}`) ?? []), value]);
       progress(`${part}: ${name}: ${short(value)}`);
     };
+    await using bench = await VolumeBench.start(part.endsWith("standby") ? 2 : 1);
     await measure(bench, note, options);
   }
   return table(

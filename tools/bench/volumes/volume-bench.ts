@@ -18,28 +18,28 @@ import { until } from "../../../test/support/until.ts";
 const timeoutMs = 3_600_000;
 
 export class VolumeBench implements AsyncDisposable {
-  readonly #cluster: TestCluster;
+  readonly cluster: TestCluster;
   #resticPeakBytes = 0;
 
   private constructor(cluster: TestCluster) {
-    this.#cluster = cluster;
+    this.cluster = cluster;
   }
 
-  static async start(): Promise<VolumeBench> {
-    const cluster = await TestCluster.create({ runtime: "docker", basePort: 29_400, masters: 1, workers: 1 });
+  static async start(workers: number): Promise<VolumeBench> {
+    const cluster = await TestCluster.create({ runtime: "docker", basePort: 29_400, masters: 1, workers });
     await cluster.up();
     await cluster.mustTriarch(["snapshot", "schedule", "--every", "6h", "--directory", cluster.file("backups")]);
     return new VolumeBench(cluster);
   }
 
   get folder(): string {
-    return this.#cluster.folder;
+    return this.cluster.folder;
   }
 
   /** The pod `plain` gets a directory of the machine in place of a claim. */
-  async startPod(name: string, script: string): Promise<void> {
+  async startPod(name: string, script: string, kind: "Pod" | "StatefulSet" = "Pod"): Promise<void> {
     const annotations = { "triarch.dev/backup-every": "never" };
-    const resources = { requests: { storage: "20Gi" } };
+    const resources = { requests: { storage: "40Gi" } };
     const claim = {
       apiVersion: "v1",
       kind: "PersistentVolumeClaim",
@@ -47,9 +47,9 @@ export class VolumeBench implements AsyncDisposable {
       spec: { accessModes: ["ReadWriteOnce"], resources },
     };
     const isPlain = name === "plain";
-    if (isPlain) mkdirSync(this.#cluster.file(name));
+    if (isPlain) mkdirSync(this.cluster.file(name));
     const data = isPlain
-      ? { hostPath: { path: this.#cluster.file(name) } }
+      ? { hostPath: { path: this.cluster.file(name) } }
       : { persistentVolumeClaim: { claimName: name } };
     const volumeMounts = [
       { name: "host", mountPath: "/host" },
@@ -57,39 +57,46 @@ export class VolumeBench implements AsyncDisposable {
     ];
     const containers = [{ name, image: localImage, command: ["chroot", "/host", "bash", "-ec", script], volumeMounts }];
     const spec = {
-      terminationGracePeriodSeconds: 1,
+      terminationGracePeriodSeconds: kind === "Pod" ? 1 : 300,
       containers,
       volumes: [
         { name: "host", hostPath: { path: "/" } },
         { name: "data", ...data },
       ],
     };
-    const items = [...(isPlain ? [] : [claim]), { apiVersion: "v1", kind: "Pod", metadata: { name }, spec }];
-    await this.#cluster.mustKubectl(["apply", "-f", "-"], {
+    const labels = { app: name };
+    const set = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } };
+    const workload = kind === "Pod" ? { apiVersion: "v1", spec } : { apiVersion: "apps/v1", spec: set };
+    const items = [...(isPlain ? [] : [claim]), { ...workload, kind, metadata: { name } }];
+    await this.cluster.mustKubectl(["apply", "-f", "-"], {
       input: JSON.stringify({ apiVersion: "v1", kind: "List", items }),
     });
-    await this.#cluster.mustKubectl(["wait", "--for=condition=Ready", `pod/${name}`]);
+    await this.cluster.mustKubectl(
+      kind === "Pod" ? ["wait", "--for=condition=Ready", `pod/${name}`] : ["rollout", "status", `sts/${name}`],
+    );
   }
 
-  async postgres(name: string, scale: number) {
-    const sockets = join(this.folder, `${name}-sockets`);
+  async postgres(name: string, scale: number, kind?: "StatefulSet") {
+    const [sockets, times] = [join(this.folder, `${name}-sockets`), join(this.folder, `${name}-times`)];
     const postgres = new Postgres("/mnt", sockets);
     const server = postgres.serverCommand();
     const initdb = [...server.slice(0, 4), `${postgresFolder}/initdb`, "-D", "/mnt/pg"];
-    await this.startPod(
-      name,
-      `install -d -o postgres -m 700 /mnt/pg ${sockets}; ${initdb.join(" ")}; exec ${server.join(" ")}`,
-    );
-    await until(
-      "PostgreSQL",
-      120_000,
-      async () => (await run(postgres.client("psql", "-Atc", "select 1"))) || undefined,
-    );
+    const script = `date +%s%3N >> ${times}; install -d -o postgres -m 700 /mnt/pg ${sockets}
+      [ -e /mnt/pg/PG_VERSION ] || ${initdb.join(" ")}
+      ${server.join(" ")} & trap 'kill -INT $!; wait; date +%s%3N >> ${times}' TERM; wait`;
+    await this.startPod(name, script, kind);
+    const sql = (statement: string) => run(postgres.client("psql", "-Atc", statement));
+    const ready = () => until("PostgreSQL", 120_000, async () => (await sql("select 1")) || undefined);
+    await ready();
     await run(postgres.client("pgbench", "-iq", `-s${scale}`));
     await run(postgres.client("psql", "-c", "checkpoint"));
     const pgbench = (clients: number, seconds: number, rate?: number) =>
       postgres.client("pgbench", "-n", `-c${clients}`, `-T${seconds}`, ...(rate === undefined ? [] : [`-R${rate}`]));
     return {
+      sql,
+      ready,
+      /** Of each start of its container and each end of the database, in turn. */
+      times: () => readFileSync(times, "utf8").trim().split("\n").map(Number),
       /** @returns transactions a second */
       load: async (clients: number, seconds: number, rate?: number) =>
         Number(/^tps = ([\d.]+)/m.exec(await run(pgbench(clients, seconds, rate)))?.[1]),
@@ -102,14 +109,14 @@ export class VolumeBench implements AsyncDisposable {
   }
 
   async pathOf(name: string): Promise<string> {
-    return (await this.#volumeOf(name)).spec!.local!.path;
+    return (await this.volumeOf(name)).spec!.local!.path;
   }
 
   /** @returns a pause of NaN if the volume got no point */
   async backUp(name: string): Promise<{ readonly pauseMs: number; readonly ms: number }> {
     const startedMs = performance.now();
     using _watch = this.#watchRestic();
-    const output = await this.#cluster.mustTriarch(["volume", "backup", `default/${name}`, "-o", "json"], {
+    const output = await this.cluster.mustTriarch(["volume", "backup", `default/${name}`, "-o", "json"], {
       timeoutMs,
     });
     return { pauseMs: Number(/"pauseMs": ?(\d+)/.exec(output)?.[1]), ms: performance.now() - startedMs };
@@ -117,23 +124,23 @@ export class VolumeBench implements AsyncDisposable {
 
   /** The command would take the node's own point, so this makes the request of a rebuild. @returns its duration */
   async restoreFromBackups(name: string): Promise<number> {
-    const request = { id: "bench", source: { kind: "backup", repository: repositoryOf(await this.#volumeOf(name)) } };
+    const request = { id: "bench", source: { kind: "backup", repository: repositoryOf(await this.volumeOf(name)) } };
     await this.startPod("target", "sleep 9999");
-    await this.#cluster.mustKubectl(["delete", "pod", "target"]);
-    const volumeName = (await this.#volumeOf("target")).metadata!.name!;
+    await this.cluster.mustKubectl(["delete", "pod", "target"]);
+    const volumeName = (await this.volumeOf("target")).metadata!.name!;
     await run(["sync"]);
     const startedMs = performance.now();
     using _watch = this.#watchRestic();
-    await this.#cluster.mustKubectl([
+    await this.cluster.mustKubectl([
       "annotate",
       "pv",
       volumeName,
       `${fileRestore.requestAnnotation}=${JSON.stringify(request)}`,
     ]);
     const served = `--for=jsonpath={.metadata.annotations.${fileRestore.outcomeAnnotation.replace(".", "\\.")}}`;
-    await this.#cluster.mustKubectl(["wait", `pv/${volumeName}`, served, "--timeout=1h"], { timeoutMs });
+    await this.cluster.mustKubectl(["wait", `pv/${volumeName}`, served, "--timeout=1h"], { timeoutMs });
     const ms = performance.now() - startedMs;
-    const outcome = restoreOutcomeOf(await this.#volumeOf("target"));
+    const outcome = restoreOutcomeOf(await this.volumeOf("target"));
     if (outcome?.state !== "done") throw new Error(`the restore has failed: ${outcome?.message}`);
     await this.remove("target");
     return ms;
@@ -146,11 +153,11 @@ export class VolumeBench implements AsyncDisposable {
   }
 
   async remove(name: string): Promise<void> {
-    await this.#cluster.mustKubectl(["delete", `pod/${name}`, `pvc/${name}`, "--ignore-not-found"]);
+    await this.cluster.mustKubectl(["delete", `pod/${name}`, `pvc/${name}`, "--ignore-not-found"]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#cluster.destroy();
+    return this.cluster.destroy();
   }
 
   #watchRestic(): Disposable {
@@ -167,8 +174,8 @@ export class VolumeBench implements AsyncDisposable {
     return { [Symbol.dispose]: () => clearInterval(timer) };
   }
 
-  async #volumeOf(name: string): Promise<PersistentVolume> {
-    const { spec } = await this.#cluster.get<PersistentVolumeClaim>("pvc", name);
-    return this.#cluster.get<PersistentVolume>("pv", spec!.volumeName!);
+  async volumeOf(name: string): Promise<PersistentVolume> {
+    const { spec } = await this.cluster.get<PersistentVolumeClaim>("pvc", name);
+    return this.cluster.get<PersistentVolume>("pv", spec!.volumeName!);
   }
 }
