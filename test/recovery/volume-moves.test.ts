@@ -1,5 +1,5 @@
 // Standbys, drains, moves and promotions, on a local cluster with containers. The pod writes to two volumes in turn.
-import { readFile, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import t from "tap";
 import {
   copyReportOf,
@@ -53,13 +53,16 @@ t.setTimeout(timeout);
 const skip = await needs(needsContainers(), needsKubectl());
 await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
   const cluster = await TestCluster.create({ runtime: "docker", basePort: 26_800, masters: 1, workers: 3 });
-  t.teardown(() => (process.env["KEEP"] ? undefined : cluster.destroy()));
+  t.teardown(() => cluster.destroy());
+  // A hostPath elsewhere would tie the pod to its machine.
+  const journalFolder = await mkdtemp("/run/triarch-test-");
+  t.teardown(() => rm(journalFolder, { recursive: true }));
   await cluster.up(["--no-example", "--node-failover=5s"]);
   const kubectl = (command: string) => cluster.mustKubectl(command.split(" "));
   const volumes = async () => (await cluster.get<{ items: PersistentVolume[] }>("pv")).items;
   const holders = async () => [...new Set((await volumes()).map(localPathNode))].join();
   const journal = async () =>
-    (await readFile(cluster.file("journal"), "utf8").catch(() => "")).split("\n").slice(0, -1);
+    (await readFile(`${journalFolder}/journal`, "utf8").catch(() => "")).split("\n").slice(0, -1);
   /** For each start: the last acknowledged write before it, and what it has found in the two volumes. */
   const starts = async () => {
     let acknowledged = 0;
@@ -98,7 +101,7 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
     await runCommand("bash", ["-ec", text, `tri${clusterId}-${node}`, state], { platform });
   };
 
-  await writeFile(cluster.file("db.json"), JSON.stringify(setOf(cluster.folder)));
+  await writeFile(cluster.file("db.json"), JSON.stringify(setOf(journalFolder)));
   await kubectl(`apply -f ${cluster.file("db.json")}`);
   await nextStart(0);
   const [first, second] = [await holders(), await standby()];
@@ -156,5 +159,5 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
     const breaks = acks.filter(([word, count], index) => word === "ack" && count !== acks[index - 1]![1] + 1);
     t.same(breaks, [], "there was one writer at any time");
   });
-  if (!t.passing() || process.env["KEEP"]) t.comment(await kubectl("get events --sort-by=.metadata.resourceVersion"));
+  if (!t.passing()) t.comment(await kubectl("get events --sort-by=.metadata.resourceVersion"));
 });
