@@ -85,7 +85,10 @@ function planUpkeep(
     return { volume, isPlain, settings: standbySettingsOf(facts, volume) };
   });
   const copied = members.filter(({ settings, isPlain }) => settings.lagMs !== undefined && !isPlain);
-  const canChoose = copied.length > 0 && (keepsStandbys(holder) || group.volumes.some(holdingOf));
+  // A new volume may still turn out to be a plain directory.
+  const canChoose = copied.some(
+    ({ volume }) => holdingOf(volume)?.standby ?? (keepsStandbys(holder) && volumeReportOf(holder, volume)?.kind),
+  );
   const chosen: Choice = !canChoose
     ? { standby: undefined }
     : members.length > groupVolumesMax
