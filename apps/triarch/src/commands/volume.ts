@@ -11,23 +11,9 @@ import {
   type VolumeRestoreOptions,
   type VolumeRestoreOutcome,
 } from "@triarch/admin";
-import type { BalancedKubeClient } from "@triarch/client";
-import { OperationError, printable, printableJson, usageError, type Progress } from "@triarch/reporting";
+import { OperationError, printable, printableJson, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { steadyProgress } from "../output/progress.ts";
-import { promptToContinue } from "../output/prompt.ts";
-
-type Flags = ClusterTarget & { readonly output?: "json" };
-
-interface Session {
-  readonly client: BalancedKubeClient;
-  readonly progress: Progress;
-  /** Runs work that shows itself, or waits for the operator. */
-  readonly visibly: <T>(work: () => Promise<T>) => Promise<T>;
-}
-
-const requestTimeoutMs = 30_000;
-const silenceMsMax = 2_500;
+import { announcer, isConfirmed, withSession, type Flags } from "./volume-session.ts";
 
 export async function listCommand(
   platform: Platform,
@@ -70,12 +56,11 @@ export async function restoreCommand(
   signal: AbortSignal,
 ): Promise<number> {
   const note = (text: string): void => platform.console.error(printable(text));
-  const announce = flags.output === "json" ? note : (text: string) => platform.console.log(printable(text));
+  const announce = announcer(platform, flags);
   const intent = parseRestoreOptions(platform, claim, flags, note);
   const outcome = await withSession(platform, flags, (session) => {
     const confirm = async (): Promise<void> => {
-      if (flags.yes === true) return;
-      if (platform.process.stdin.isTTY && (await session.visibly(() => promptToContinue(platform, signal)))) return;
+      if (await isConfirmed(platform, session, { yes: flags.yes, signal })) return;
       throw new OperationError("notConfirmed", "the restore was not confirmed; nothing was changed", {
         remedy: "pass --yes, or keep the present files by restoring with --to-claim or --to-dir",
       });
@@ -94,32 +79,6 @@ function restoredLines({ claim, path, state, ofMs, directory, undo }: VolumeRest
   const what = `${path === undefined ? "the files" : JSON.stringify(path)}${ofMs === undefined ? "" : ` as of ${new Date(ofMs).toISOString()}`}`;
   const restored = `Restored ${what} to ${directory ?? `the claim ${claim}`}.`;
   return undo === undefined ? [restored] : [restored, "To bring back what this has replaced, run:", `  ${undo}`];
-}
-
-/** Outside the steps of `progress`, it says every few seconds that it waits. */
-async function withSession<T>(platform: Platform, flags: Flags, work: (session: Session) => Promise<T>): Promise<T> {
-  const shown = steadyProgress(platform);
-  let isVisible = false;
-  using waiting = platform.timers.every(silenceMsMax, () => isVisible || shown.note("waiting for the cluster"));
-  const visibly: Session["visibly"] = async (shownWork) => {
-    isVisible = true;
-    try {
-      return await shownWork();
-    } finally {
-      isVisible = false;
-      waiting.refresh();
-    }
-  };
-  const progress: Progress = {
-    note: (text) => shown.note(text),
-    step: (title, stepWork, summary) => visibly(() => shown.step(title, stepWork, summary)),
-  };
-  const client = await (await openCluster(flags, { platform })).connect("triarch-volume", requestTimeoutMs);
-  try {
-    return await work({ client, progress, visibly });
-  } finally {
-    await client.close();
-  }
 }
 
 export async function acceptEmptyCommand(

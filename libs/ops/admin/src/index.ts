@@ -59,3 +59,7 @@ export {
   type VolumeRestoreOutcome,
 } from "./volumes/restore-options.ts";
 export { restoreVolume } from "./volumes/restore-volume.ts";
+export type { HandoverResult } from "./volumes/handover-requests.ts";
+export { moveVolume } from "./volumes/move-volume.ts";
+export { promoteVolumes } from "./volumes/promote-volumes.ts";
+export { discardSetAside } from "./volumes/set-aside.ts";

@@ -2,6 +2,7 @@
 import {
   backupIntervalMsOf,
   fileRestoreOf,
+  holdingOf,
   isReady,
   isSizeLimited,
   localPathNode,
@@ -19,6 +20,8 @@ import {
   type SavedRecord,
   type VolumeReport,
 } from "@triarch/apimachinery";
+import { handoverText, nodesByName, standbyOf, type NodesByName, type Standby } from "@triarch/plans";
+import { promotionOf, type Candidate } from "@triarch/reconcile";
 
 interface CommonFacts {
   /** `NAMESPACE/NAME` */
@@ -53,6 +56,13 @@ export interface LocalClaim extends CommonFacts {
   /** A pending request. It is `requested` until its node reports on it. */
   readonly restore: RestoreProgress | { readonly state: "requested" | "unusable" } | undefined;
   readonly lastRestore: RestoreProgress | undefined;
+  /** Absent if it is to have none, because the cluster's setting is off or the claim has opted out. */
+  readonly standby?: Standby | undefined;
+  readonly hasOptedOutOfStandby?: true | undefined;
+  /** Describes a move or promotion that is requested or in flight. */
+  readonly handover?: string | undefined;
+  /** While its node or its directory is lost: the copy that `triarch volume promote` would take. */
+  readonly promotable?: Candidate | undefined;
 }
 
 export type ClaimFacts = LocalClaim | ForeignClaim;
@@ -62,10 +72,10 @@ const foreignSources = ["nfs", "local", "hostPath", "iscsi", "fc"] as const;
 
 /** One entry for each bound volume, sorted by claim. A volume's reference names its claim, because a tenant cannot write it. */
 export function claimFactsOf(volumes: readonly PersistentVolume[], nodes: readonly Node[]): readonly ClaimFacts[] {
-  const byName = new Map(nodes.map((node) => [node.metadata?.name, node]));
+  const byName = nodesByName(nodes);
   return volumes
     .filter(({ status }) => status?.phase === "Bound")
-    .map((volume) => factsOf(volume, byName.get(localPathNode(volume))))
+    .map((volume) => factsOf(volume, byName))
     .toSorted((left, right) => (left.claim < right.claim ? -1 : 1));
 }
 
@@ -75,7 +85,7 @@ export function nodeStateOf(node: Node | undefined): NodeState {
   return reportsVolumes(node) ? "ready" : "incapable";
 }
 
-function factsOf(volume: PersistentVolume, node: Node | undefined): ClaimFacts {
+function factsOf(volume: PersistentVolume, nodes: NodesByName): ClaimFacts {
   const { metadata, spec } = volume;
   const common = {
     claim: `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`,
@@ -88,7 +98,9 @@ function factsOf(volume: PersistentVolume, node: Node | undefined): ClaimFacts {
     const driver = spec?.csi?.driver ?? foreignSources.find((source) => spec?.[source] !== undefined) ?? "other";
     return { ...common, kind: "foreign", driver };
   }
+  const node = nodes.get(nodeName);
   const report = volumeReportOf(node, volume);
+  const promotion = promotionOf({ nodes, mayRunOn: () => false }, { holder: nodeName, volumes: [volume] });
   const intervalMs = backupIntervalMsOf(volume);
   const atMs = report?.pointAtMs;
   return {
@@ -105,6 +117,10 @@ function factsOf(volume: PersistentVolume, node: Node | undefined): ClaimFacts {
     problems: report?.problems ?? [],
     restore: pendingRestore(volume, report),
     lastRestore: restoreOutcomeOf(volume),
+    standby: standbyOf(volume, nodes),
+    hasOptedOutOfStandby: holdingOf(volume)?.isOptedOut,
+    handover: handoverText(volume, nodes),
+    promotable: promotion.kind === "possible" ? promotion.candidate : undefined,
   };
 }
 

@@ -57,6 +57,12 @@ function claimNameOf(typed: string, defaultNamespace: string | undefined): Claim
   return isValid ? { namespace, name, key: `${namespace}/${name}` } : undefined;
 }
 
+/** A claim, or a PersistentVolume, whose name has no namespace. @throws OperationError "usage" */
+export function parseOwnerName(typed: string): ClaimName {
+  const name = typed.trim();
+  return namePattern.test(name) ? { namespace: "", name, key: name } : parseClaimName(typed);
+}
+
 /** A namespace, or one claim. @throws OperationError "usage" */
 export function parseClaimSelection(typed: string): { readonly namespace: string; readonly claim?: ClaimName } {
   const namespace = typed.trim().replace(/\/$/, "");

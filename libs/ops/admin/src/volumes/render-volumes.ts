@@ -1,5 +1,6 @@
 // The text of `triarch volume list`. Pure.
 import type { VolumeProblemCode } from "@triarch/apimachinery";
+import { standbyLack, type SetAsideFiles } from "@triarch/plans";
 import { copyTimeText, restoreProgressText } from "@triarch/recovery";
 import { bytesText, durationText, printable, renderTable } from "@triarch/reporting";
 import type { LocalClaim } from "./claim-facts.ts";
@@ -13,7 +14,11 @@ const problemTitles: Readonly<Record<VolumeProblemCode, string>> = {
   poolFull: "pool full",
 };
 
-export function renderVolumes({ claims, history }: VolumeListing, nowMs: number): string {
+export function renderVolumes(listing: VolumeListing, nowMs: number): string {
+  return [renderClaims(listing, nowMs), ...setAsideLines(listing.setAside ?? [])].join("\n");
+}
+
+function renderClaims({ claims, history }: VolumeListing, nowMs: number): string {
   const ago = (atMs: number | undefined): string => (atMs === undefined ? "-" : `${durationText(nowMs - atMs)} ago`);
   const age = (copy: LocalClaim["point"]): string =>
     copy !== undefined && copy.currentAtMs > copy.atMs
@@ -25,9 +30,20 @@ export function renderVolumes({ claims, history }: VolumeListing, nowMs: number)
     if (facts.kind === "foreign")
       return [facts.claim, "-", "-", size, "-", "-", `not a local-path volume (${facts.driver}): use Velero`];
     const used = facts.usedBytes === undefined ? "-" : bytesText(facts.usedBytes);
-    return [facts.claim, facts.node, used, size, age(facts.point), age(facts.saved), notesOf(facts).join("; ")];
+    return [facts.claim, facts.node, used, size, age(facts.point), age(facts.saved), notesOf(facts, nowMs).join("; ")];
   });
-  const table = renderTable(["CLAIM", "NODE", "USED", "SIZE", "POINT", "SAVED", "NOTE"], rows);
+  const header = ["CLAIM", "NODE", "USED", "SIZE", "POINT", "SAVED", "NOTE"];
+  const standbys = claims.map((facts) => ("standby" in facts ? facts.standby : undefined));
+  const standbyCells = standbys.map((standby) => {
+    if (standby?.node === undefined) return "-";
+    return standby.atMs === undefined ? standby.node : `${standby.node}, ${durationText(nowMs - standby.atMs)} behind`;
+  });
+  const table = standbys.some((standby) => standby !== undefined)
+    ? renderTable(
+        header.toSpliced(-1, 0, "STANDBY"),
+        rows.map((row, index) => row.toSpliced(-1, 0, standbyCells[index] ?? "")),
+      )
+    : renderTable(header, rows);
   if (history === undefined) return claims.length === 0 ? "There are no claims." : table;
   const copies = history.copies.map((copy) => [
     copyTimeText(copy.atMs),
@@ -53,8 +69,32 @@ export function renderVolumes({ claims, history }: VolumeListing, nowMs: number)
   ].join("\n");
 }
 
-function notesOf(facts: LocalClaim): readonly string[] {
+function setAsideLines(all: readonly SetAsideFiles[]): readonly string[] {
+  if (all.length === 0) return [];
+  const rows = all.map(({ claim, volume, node, atMs }) => [claim ?? volume, node, copyTimeText(atMs)]);
+  const name = new Set(rows.map(([owner]) => owner)).size === 1 ? rows[0]?.[0] : "NAME";
+  return [
+    "",
+    "These files are set aside. No other copy has them, and they stay until you delete them:",
+    renderTable(["NAME", "NODE", "SET ASIDE"], rows),
+    `\`triarch volume restore ${name} --set-aside --to-dir DIR\` gets them, and \`triarch volume discard ${name}\` deletes them.`,
+  ];
+}
+
+/** The standby of a lost volume falls behind, which needs no remark. */
+export function standbyNoteOf(facts: LocalClaim, nowMs: number): string | undefined {
+  const { standby, handover, promotable, kind, missing, nodeState } = facts;
+  if (handover !== undefined) return handover;
+  if (promotable !== undefined)
+    return `\`triarch volume promote ${facts.claim}\` starts it from its standby on ${promotable.node}, of ${copyTimeText(promotable.atMs)}`;
+  if (standby === undefined) return facts.hasOptedOutOfStandby && "opted out of a standby";
+  if (kind === "unreported" && missing === undefined && nodeState === "ready") return undefined;
+  return standbyLack(standby, nowMs) ?? (standby.obstacle && `it cannot move, because ${standby.obstacle.message}`);
+}
+
+function notesOf(facts: LocalClaim, nowMs: number): readonly string[] {
   const { node, nodeState, missing, restore, lastRestore } = facts;
+  const standbyNote = standbyNoteOf(facts, nowMs);
   const notes = [
     restore !== undefined && restoreNote(restore),
     restore === undefined && lastRestore?.state === "failed" && `the last restore failed: ${lastRestore.message}`,
@@ -64,9 +104,13 @@ function notesOf(facts: LocalClaim): readonly string[] {
       `last restored to ${copyTimeText(lastRestore.ofMs)}`,
     missing === "node" && `its node ${node} does not exist`,
     missing === "directory" && "its directory is missing",
-    missing !== undefined && restore === undefined && `run \`triarch volume restore ${facts.claim} --latest\``,
+    missing !== undefined &&
+      restore === undefined &&
+      facts.promotable === undefined &&
+      `run \`triarch volume restore ${facts.claim} --latest\``,
     nodeState === "down" && `${node} is not ready${restore === undefined ? "" : "; if it is lost, delete its Node"}`,
     nodeState === "incapable" && `${node} does not report on volumes`,
+    ...(standbyNote === undefined ? [] : [standbyNote]),
     facts.intervalMs === undefined && "opted out of backups",
     facts.kind === "plain" && "a plain directory: no point",
     ...facts.problems.map(({ code, message }) => `${problemTitles[code]}: ${message}`),

@@ -5,7 +5,7 @@ import type { BalancedKubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
 import { parseTime, systemNow } from "@triarch/recovery";
 import { usageError, type Progress } from "@triarch/reporting";
-import { parseClaimName, parseNewClaimName, type ClaimName } from "./claim-lookup.ts";
+import { parseClaimName, parseNewClaimName, parseOwnerName, type ClaimName } from "./claim-lookup.ts";
 import { commandDigest } from "./restore-request.ts";
 
 /** As typed. The command line rejects those that exclude each other. */
@@ -18,9 +18,11 @@ export interface VolumeRestoreOptions {
   readonly fromDir?: string | undefined;
   readonly node?: string | undefined;
   readonly undo?: boolean | undefined;
+  readonly setAside?: boolean | undefined;
 }
 
 export interface RestoreIntent {
+  /** With `setAside`, it may name a PersistentVolume. */
   readonly claim: ClaimName;
   readonly asOfMs: number | undefined;
   /** Undefined: the whole volume. */
@@ -31,6 +33,8 @@ export interface RestoreIntent {
   readonly fromDir: string | undefined;
   readonly node: string | undefined;
   readonly undo: boolean;
+  /** The source is files that a node has set aside. */
+  readonly setAside?: true;
   /** The same for a command that is repeated, also with a time such as "10m ago". */
   readonly digest: string;
 }
@@ -70,7 +74,9 @@ export function parseRestoreOptions(
   for (const flag of ["toTime", "path", "toClaim", "toDir", "fromDir", "node"] as const)
     if (options[flag]?.trim() === "")
       throw usageError(`--${flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} is empty`);
-  const claim = parseClaimName(typed);
+  if (options.setAside === true && (options.toDir ?? options.toClaim) === undefined)
+    throw usageError("--set-aside does not replace the claim's present files", "add --to-dir DIR or --to-claim NAME");
+  const claim = options.setAside === true ? parseOwnerName(typed) : parseClaimName(typed);
   const time = options.toTime === undefined ? undefined : parseTime(options.toTime, systemNow({ platform }));
   if (time?.assumption !== undefined) note(time.assumption);
   const path = volumePathOf(options.path ?? "");
@@ -87,6 +93,7 @@ export function parseRestoreOptions(
     fromDir: absolute(options.fromDir),
     node: options.node?.trim(),
     undo: options.undo === true,
+    ...(options.setAside === true && { setAside: true as const }),
   };
   return { ...parsed, asOfMs: time?.atMs, digest: commandDigest([parsed, options.toTime]) };
 }

@@ -1,16 +1,29 @@
 // The steps that several destinations of `triarch volume restore` have in common.
 import { fileRestore, type PersistentVolume, type RestoreProgress } from "@triarch/apimachinery";
-import { resourceRefs } from "@triarch/client";
+import { resourceRefs, type KubeClient } from "@triarch/client";
 import { hasStatus } from "@triarch/cluster-api";
+import type { SetAsideFiles } from "@triarch/plans";
 import { copyText, followRestore, readClaimCopies, type VolumeCopy } from "@triarch/recovery";
 import { durationText, OperationError } from "@triarch/reporting";
 import type { FoundClaim } from "./claim-lookup.ts";
 import { requireCopy } from "./restore-choice.ts";
 import type { RestoreContext, RestoreIntent } from "./restore-options.ts";
 import { awaitedAnnotation } from "./restore-request.ts";
+import { findSetAside, setAsideText } from "./set-aside.ts";
 
 /** The provisioner and the servers may write to the volume at the same time. */
 const attemptsMax = 5;
+
+export type AsideCopy = SetAsideFiles & { readonly kind: "aside" };
+
+/** @returns the newest that the options allow, and their description for the operator. @throws OperationError */
+export async function findAsideCopy(
+  { claim, node, asOfMs = Infinity }: RestoreIntent,
+  { client }: RestoreContext,
+): Promise<{ readonly copy: AsideCopy; readonly text: string }> {
+  const [files] = await findSetAside(client, { owner: claim.key, node, asOfMs });
+  return { copy: { ...files, kind: "aside" }, text: setAsideText(files) };
+}
 
 /** @returns the copy, and its description for the operator. @throws OperationError */
 export async function findCopy(
@@ -31,7 +44,7 @@ export async function findCopy(
 
 /** @param change returns undefined to leave the volume as it is */
 export async function updateVolume(
-  { client }: Pick<RestoreContext, "client">,
+  { client }: { readonly client: Pick<KubeClient, "get" | "update"> },
   name: string,
   change: (volume: PersistentVolume) => PersistentVolume | undefined,
 ): Promise<void> {

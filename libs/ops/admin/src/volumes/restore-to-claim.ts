@@ -24,7 +24,7 @@ import { findClaim, requireNamespace, type ClaimName, type FoundClaim } from "./
 import { nodeForNewClaim } from "./restore-choice.ts";
 import { subjectOf, type RestoreContext, type RestoreIntent, type VolumeRestoreOutcome } from "./restore-options.ts";
 import { interruptedRequestOf, newRequestId, withAwaitedRestore } from "./restore-request.ts";
-import { awaitRestore, findCopy } from "./restore-steps.ts";
+import { awaitRestore, findAsideCopy, findCopy, type AsideCopy } from "./restore-steps.ts";
 
 const { persistentVolumes: volumeRef, persistentVolumeClaims: claimRef } = resourceRefs;
 const mebibyte = 2 ** 20;
@@ -73,15 +73,20 @@ async function createVolume(
   const { items: nodes } = await client.list<Node>(resourceRefs.nodes);
   const { items: classes } = await client.list<StorageClass>(resourceRefs.storageClasses);
   const own = found.volume && localPathNode(found.volume);
+  const aside = intent.setAside && (await findAsideCopy(intent, context));
   // With a volume, the node decides whether a point can serve. Without one, the copy describes the new claim.
-  const orphan = own === undefined ? await findCopy(intent, found, false, context) : undefined;
+  const orphan = own === undefined && aside === undefined ? await findCopy(intent, found, false, context) : undefined;
   const source = orphan === undefined ? found.volume : formerVolumeOf(orphan.copy);
   const blank = blankVolume(`pvc-${platform.random.uuid()}`, intent.toClaim, source, classes);
-  const node = nodeForNewClaim(nodes, blank, { wanted: intent.node, own });
-  const { copy, text } = orphan ?? (await findCopy(intent, found, node.metadata?.name === own, context));
+  const node = nodeForNewClaim(nodes, blank, { wanted: aside?.copy.node ?? intent.node, own });
+  const { copy, text } = aside ?? orphan ?? (await findCopy(intent, found, node.metadata?.name === own, context));
   const id = newRequestId(intent.digest, platform.clock.nowMs(), platform.random.bytes(4).toString("hex"));
   const sized = { ...blank, spec: { ...blank.spec, capacity: { storage: sizeFor(copy, source) } } };
-  const volume = withAwaitedRestore(placedOn(node, sized), { id, source: sourceOf(copy), path: intent.path });
+  // The size of set-aside files is not known, and only their own volume's is sure to fit.
+  const isUnsized = copy.kind === "aside" && copy.volume !== source?.metadata?.name;
+  const fitting = isUnsized ? withVolumeAnnotations(sized, { [volumeCopies.limitedAnnotation]: undefined }) : sized;
+  const from = copy.kind === "aside" ? { kind: copy.kind, volume: copy.volume, atMs: copy.atMs } : sourceOf(copy);
+  const volume = withAwaitedRestore(placedOn(node, fitting), { id, source: from, path: intent.path });
   // A quota must not leave a volume behind.
   await client.create(claimRef, claimFor(volume), { dryRun: true });
   context.announce(
@@ -127,7 +132,7 @@ function blankVolume(
 }
 
 /** A copy of a limited volume fits its size, which never shrinks. */
-export function sizeFor(copy: VolumeCopy, source: PersistentVolume | undefined): string {
+export function sizeFor(copy: VolumeCopy | AsideCopy, source: PersistentVolume | undefined): string {
   const ownBytes = source === undefined ? sizeBytesMin : Number(quantityValue(volumeCapacity(source)));
   const fits = source !== undefined && isSizeLimited(source) && copy.volume === source.metadata?.name;
   const neededBytes = copy.kind === "saved" && !fits ? copy.sizeBytes * sizeFactor : 0;

@@ -14,7 +14,7 @@ import { Program, Repository, runProgram, script } from "@triarch/volumes";
 import type { FoundClaim } from "./claim-lookup.ts";
 import { callNode, withinSilence } from "./node-calls.ts";
 import { subjectOf, type RestoreContext, type RestoreIntent, type VolumeRestoreOutcome } from "./restore-options.ts";
-import { findCopy } from "./restore-steps.ts";
+import { findAsideCopy, findCopy, type AsideCopy } from "./restore-steps.ts";
 import { tarFlags } from "./upload-files.ts";
 
 interface Download {
@@ -33,7 +33,9 @@ export async function restoreToDirectory(
 ): Promise<VolumeRestoreOutcome> {
   const { platform, progress } = context;
   const { path } = intent;
-  const { copy, text } = await findCopy(intent, found, true, context);
+  const { copy, text } = await (intent.setAside
+    ? findAsideCopy(intent, context)
+    : findCopy(intent, found, true, context));
   const subfolder = `${intent.claim.name.slice(0, 200)}-${copyTimeText(copy.atMs).replaceAll(/[-:]|\.\d+/g, "")}`;
   const folder = await createPrivateFolder(platform, intent.toDir, subfolder);
   const [target, root] = [join(folder, ".partial"), join(folder, rootName)];
@@ -43,9 +45,14 @@ export async function restoreToDirectory(
     await progress.step("Fetching the files", (step) =>
       copy.kind === "saved"
         ? fetchSaved(copy, { path, target, step }, context)
-        : fetchPoint(copy, localPathNode(found.volume ?? {}) ?? "", { path, target, step }, context),
+        : fetchFromNode(copy, nodeOf(copy, found), { path, target, step }, context),
     );
-    await requireFiles(platform, join(target, rootName), path, copy);
+    await requireFiles(
+      platform,
+      join(target, rootName),
+      path,
+      copy.kind === "aside" ? "the set-aside copy" : copyText(copy),
+    );
     await platform.files.rename(join(target, rootName), root);
     await removeTree(platform, target);
   } catch (error) {
@@ -91,8 +98,12 @@ async function fetchSaved(
   await repository.fetch(access.password, { copy, path, target, isConfined: false, onProgress });
 }
 
-async function fetchPoint(
-  { volume, atMs }: VolumeCopy,
+function nodeOf(copy: VolumeCopy | AsideCopy, { volume }: FoundClaim): string {
+  return copy.kind === "aside" ? copy.node : (localPathNode(volume ?? {}) ?? "");
+}
+
+async function fetchFromNode(
+  { kind, volume, atMs }: VolumeCopy | AsideCopy,
   node: string,
   download: Download,
   { platform, client, signal }: RestoreContext,
@@ -102,7 +113,7 @@ async function fetchPoint(
     ...(download.path !== undefined && { path: download.path }),
   });
   using silence = withinSilence(platform, node, signal);
-  const path = `${nodeVolumePath(node, volume, "export")}?${query.toString()}`;
+  const path = `${nodeVolumePath(node, volume, kind === "aside" ? "export-aside" : "export")}?${query.toString()}`;
   const body = await callNode(client, { path, signal: silence.signal });
   let doneBytes = 0;
   async function* counted(): AsyncGenerator<Buffer> {
@@ -145,18 +156,14 @@ export async function unpackArchive(
   if (broken !== undefined) throw broken.error;
 }
 
-async function requireFiles({ files }: Platform, root: string, path: string | undefined, copy: VolumeCopy) {
+async function requireFiles({ files }: Platform, root: string, path: string | undefined, source: string) {
   const [rootEntry, entry] = await Promise.all(
     [root, join(root, path ?? "")].map((name) => files.lstat(name).catch(() => undefined)),
   );
   if (rootEntry?.isDirectory() === true && entry !== undefined) return;
-  throw new OperationError(
-    "notFound",
-    `${copyText(copy)} does not have ${JSON.stringify(path ?? "the volume's root")}`,
-    {
-      remedy: "write the path from the volume's root, without the pod's mountPath, or choose another time",
-    },
-  );
+  throw new OperationError("notFound", `${source} does not have ${JSON.stringify(path ?? "the volume's root")}`, {
+    remedy: "write the path from the volume's root, without the pod's mountPath, or choose another time",
+  });
 }
 
 /** Neither program follows a link. Without root, a folder must be writable before it can be emptied. */

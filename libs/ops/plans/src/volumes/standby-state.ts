@@ -1,0 +1,106 @@
+// The state of a volume's standby, and the files that nodes have set aside, from stored objects alone.
+import {
+  copyReportOf,
+  copyReportsOf,
+  holdingOf,
+  isReady,
+  type Node,
+  type Obstacle,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
+import { claimKeyOf, nameOf, wholeCopyOn } from "@triarch/reconcile";
+import { bytesText, durationText } from "@triarch/reporting";
+
+export type NodesByName = ReadonlyMap<string, Node>;
+
+/** Also a part of `-o json`, so fields are only added. */
+export interface Standby {
+  /** How far it may be behind. */
+  readonly lagMs: number;
+  readonly promoteWithinMs?: number | undefined;
+  /** Absent while none is chosen. */
+  readonly node?: string | undefined;
+  readonly isNodeReady: boolean;
+  readonly chosenAtMs?: number | undefined;
+  /** The volume was equal to it at this time. Absent until it is a whole copy of the volume's present history. */
+  readonly atMs?: number | undefined;
+  /** Why the last update has failed, or takes too long. */
+  readonly problem?: string | undefined;
+  readonly doneBytes?: number | undefined;
+  readonly totalBytes?: number | undefined;
+  readonly obstacle?: Obstacle | undefined;
+}
+
+/** Files that no other copy has. Also a part of `-o json`. */
+export interface SetAsideFiles {
+  readonly volume: string;
+  /** Absent if the PersistentVolume no longer exists. */
+  readonly claim?: string | undefined;
+  readonly node: string;
+  readonly atMs: number;
+}
+
+export function nodesByName(nodes: readonly Node[]): NodesByName {
+  return new Map(nodes.map((node) => [nameOf(node), node]));
+}
+
+/** @returns undefined if the volume is to have none */
+export function standbyOf(volume: PersistentVolume, nodes: NodesByName): Standby | undefined {
+  const { lagMs, promoteWithinMs, standby, chosenAtMs, obstacle, lineage } = holdingOf(volume) ?? {};
+  if (lagMs === undefined) return undefined;
+  const node = nodes.get(standby ?? "");
+  const [whole, report] = [wholeCopyOn(node, volume), copyReportOf(node, volume)];
+  return {
+    lagMs,
+    promoteWithinMs,
+    node: standby,
+    isNodeReady: node !== undefined && isReady(node),
+    chosenAtMs,
+    atMs: whole?.lineage === lineage ? whole?.atMs : undefined,
+    problem: report?.problem,
+    doneBytes: report?.doneBytes,
+    totalBytes: report?.totalBytes,
+    obstacle,
+  };
+}
+
+/** One update may be late. */
+export function isBehind({ atMs, lagMs }: Standby, nowMs: number): boolean {
+  return atMs !== undefined && nowMs - atMs > 2 * lagMs;
+}
+
+/** @returns why the volume has no whole and current standby, as a clause, or undefined if it has one */
+export function standbyLack(standby: Standby, nowMs: number): string | undefined {
+  const { node, isNodeReady, atMs, problem, obstacle } = standby;
+  if (node === undefined)
+    return `it has no standby${obstacle === undefined ? " yet" : `, because ${obstacle.message}`}`;
+  if (!isNodeReady) return `its standby is on ${node}, which is not ready`;
+  if (problem !== undefined) return `its standby on ${node} cannot keep up: ${problem}`;
+  if (atMs === undefined) return `the first copy to ${node} is not whole yet${transferText(standby)}`;
+  if (!isBehind(standby, nowMs)) return undefined;
+  return `its standby on ${node} is ${durationText(nowMs - atMs)} behind${transferText(standby)}`;
+}
+
+/** @returns a remark in parentheses with a leading space, or "" */
+export function transferText({ doneBytes, totalBytes }: Pick<Standby, "doneBytes" | "totalBytes">): string {
+  if (doneBytes === undefined) return "";
+  return ` (${bytesText(doneBytes)}${totalBytes ? ` of ${bytesText(totalBytes)}` : ""})`;
+}
+
+/** Newest first. */
+export function setAsideFilesOf(
+  nodes: readonly Node[],
+  volumes: readonly PersistentVolume[],
+): readonly SetAsideFiles[] {
+  const claimed = volumes.filter(({ spec }) => spec?.claimRef !== undefined);
+  const claims = new Map(claimed.map((volume) => [nameOf(volume), claimKeyOf(volume)]));
+  return nodes
+    .flatMap((node) =>
+      [...copyReportsOf(node).values()]
+        .flat()
+        .flatMap(({ kind, volume, atMs }) =>
+          kind === "aside" && atMs !== undefined ? { volume, claim: claims.get(volume), node: nameOf(node), atMs } : [],
+        ),
+    )
+    .toSorted((left, right) => right.atMs - left.atMs);
+}
