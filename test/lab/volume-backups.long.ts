@@ -4,77 +4,23 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { needsLab } from "@triarch/lab";
-import { postgresHome } from "../addons/operator-installs.ts";
-import { GuideReader } from "../docs/guide-reader.ts";
-import { tokenIn } from "../docs/install-guide.ts";
 import { shellBlocks } from "../docs/shell-blocks.ts";
 import { Runbook } from "../recovery/procedures.ts";
-import { credentials, withoutSeaweed } from "../recovery/seaweed.ts";
+import { credentials } from "../recovery/seaweed.ts";
 import { top } from "../support/cluster.ts";
-import { needs, needsKubectl } from "../support/requirements.ts";
 import { until } from "../support/until.ts";
-import { startBucket } from "./bucket.ts";
 import { poolTrials } from "./host-damage.ts";
-import { HostLab } from "./host-lab.ts";
-import { dataDir, type LabHost } from "./lab-host.ts";
-import { Recipe } from "./recipe.ts";
-import { applications, claims, digestScript, Shop, shopImages, sqlite, startsOn } from "./shop.ts";
+import { dataDir } from "./lab-host.ts";
+import { applications, claims, digestScript, Shop, startsOn } from "./shop.ts";
+import { addServers, confirmed, HOST_FLAGS, install, prepare, skip, type ShopSite } from "./shop-site.ts";
 
 const [timeout, patienceMs, pollMs] = [3_600_000, 420_000, 3_000];
-const programs = [`${postgresHome}/bin/psql`, sqlite, "/usr/bin/restic", "/usr/bin/age"];
-const skip =
-  (!programs.every((file) => existsSync(file)) && "needs Debian's postgresql-15, sqlite3, restic and age") ||
-  withoutSeaweed ||
-  (await needs(needsLab(), needsKubectl()));
-/** The lab's machines are containers, where the guide says to omit the watchdog. */
-const HOST_FLAGS = "--worker --allow-faults";
-const confirmed = { input: "y\n", hasTerminal: true };
 
-interface Site {
-  readonly lab: HostLab;
-  readonly recipe: Recipe;
-  readonly endpoint: string;
-  readonly installGuide: GuideReader;
-  servers: readonly [LabHost, ...LabHost[]];
+interface Site extends ShopSite {
   /** What the test notes before the loss: the repository of each application, and the writes that its copy must have. */
   readonly saved: Map<string, { readonly repository: string; readonly writeCount: number }>;
   /** `NAME DIGEST` of each volume in the bucket. */
   readonly digests: string[];
-}
-
-async function addServers(
-  { recipe, installGuide }: Pick<Site, "recipe" | "installGuide">,
-  prefix: string,
-): Promise<Site["servers"]> {
-  const add = async (number: number): Promise<LabHost> => {
-    const shape = { canStall: true, hasLoopDevices: true, packages: ["bsdutils"] };
-    const host = await recipe.addMachine(`${prefix}${number}`, `192.0.2.1${number}`, shape);
-    const values = { ACCESS_KEY: credentials.accessKeyId, SECRET_KEY: credentials.secretAccessKey };
-    await installGuide.follow(host, "ACCESS_KEY=", { values });
-    return host;
-  };
-  return Promise.all([add(1), add(2), add(3)]);
-}
-
-async function prepare(t: Test): Promise<Site> {
-  const lab = await HostLab.of(t);
-  const recipe = await Recipe.of(lab, "volume-backups.md", await shopImages(lab.lab.folder));
-  const installGuide = new GuideReader("install.md");
-  const [endpoint, servers] = await Promise.all([startBucket(lab.lab), addServers({ recipe, installGuide }, "s")]);
-  return { lab, recipe, endpoint, installGuide, servers, saved: new Map(), digests: [] };
-}
-
-async function install(_t: Test, { servers, installGuide: guide, recipe, endpoint }: Site): Promise<void> {
-  const [s1, ...others] = servers;
-  for (const server of servers) await guide.follow(server, "HOST_FLAGS=", { values: { HOST_FLAGS } });
-  await guide.follow(s1, "--cluster-init");
-  const TOKEN = tokenIn(await guide.follow(s1, "token create"));
-  await Promise.all(others.map((server) => guide.follow(server, "--join", { values: { TOKEN } })));
-  await guide.follow(s1, "recovery-key export");
-  await guide.follow(s1, "snapshot schedule", { values: { ENDPOINT: endpoint } });
-  await Promise.all(servers.map((server) => recipe.loadImages(server)));
-  await new Shop(s1).deploy();
 }
 
 async function checkProbes(t: Test, shop: Shop): Promise<void> {
@@ -239,7 +185,7 @@ const steps = {
 
 t.setTimeout(timeout);
 t.test("volumes from a deleted file to the loss of all machines", { timeout, skip }, async (t) => {
-  const site = await prepare(t);
+  const site: Site = { ...(await prepare(t, "volume-backups.md")), saved: new Map(), digests: [] };
   for (const [name, step] of Object.entries(steps))
     if (t.passing()) await t.test(name, { timeout }, (t) => step(t, site));
 });

@@ -87,7 +87,8 @@ async function reconcile(options: ReclaimerOptions): Promise<boolean> {
   const entries = { found: [] as string[], missing: [] as string[] };
   const own = ownVolumes(options);
   if (own.length > 0) await deletedVolumes.prepare();
-  await options.recordClaims?.(own).catch((error: unknown) => {
+  const copied = options.volumes.lister.list().filter((volume) => holdingOf(volume)?.keepers?.includes(nodeName));
+  await options.recordClaims?.([...new Set([...own, ...copied])]).catch((error: unknown) => {
     logger.warn({ error: messageOf(error) }, "failed to record the claims of the local-path volumes");
   });
   const follow = async (cached: PersistentVolume): Promise<void> => {

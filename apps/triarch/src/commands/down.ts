@@ -39,8 +39,8 @@ export async function downCommand(platform: Platform, options: DownOptions): Pro
   if (options.deleteData === true) {
     // Now that the kubelet has stopped, no volume can appear after the check.
     const held = options.deleteVolumes === true ? [] : await heldVolumes(paths.root, { platform });
-    const pools = [...new Set(held.map(({ path }) => dirname(path)))].filter((folder) =>
-      platform.files.existsSync(join(folder, volumePool.image)),
+    const pools = [...new Set(held.map(({ path }) => dirname(path).replace(/\/\.(standby|aside)$/, "")))].filter(
+      (folder) => platform.files.existsSync(join(folder, volumePool.image)),
     );
     if (held.length > 0) throw onlyCopyError(held, { root: paths.root, startCommand: startCommands[kind], pools });
     const { workers } = topologyOf(directory);

@@ -19,7 +19,7 @@ export function onlyCopyError(
 ): OperationError {
   const lines = held
     .slice(0, volumesNamedMax)
-    .map(({ path, claim }) => `  ${claim === undefined ? "a volume" : `claim ${claim}`} in ${path}`);
+    .map(({ path, claim }) => `  ${claim === undefined ? "a volume" : `claim ${claim}`} in ${path}${noteOn(path)}`);
   if (held.length > lines.length) lines.push(`  and ${held.length - lines.length} more`);
   const dataDir = `--data-dir ${quoted(root)}`;
   const mounts = pools.map(
@@ -40,4 +40,8 @@ export function onlyCopyError(
 
 function quoted(path: string): string {
   return /^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+}
+
+function noteOn(path: string): string {
+  return path.includes("/.standby/") ? ", unless `triarch volume list` on a server shows it on another node" : "";
 }

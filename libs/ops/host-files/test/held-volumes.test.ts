@@ -14,10 +14,16 @@ t.test("every volume directory that a deletion would reach counts, with or witho
       "host.json": "{}",
       kubelet: {
         [claimNamesFile]: names,
-        "local-path": { "pvc-1": { rows: "1" }, "pvc-2": {}, ".deleted": { "1_a_pvc-0": {} }, "lost+found": {} },
+        "local-path": {
+          "pvc-1": { rows: "1" },
+          "pvc-2": {},
+          ".aside": { "7_pvc-1": {} },
+          ".deleted": { "1_a_pvc-0": {} },
+          "lost+found": {},
+        },
         "local-path-folders": {},
       },
-      w1: { [claimNamesFile]: "{damaged", "local-path": { "pvc-3": {} } },
+      w1: { [claimNamesFile]: "{damaged", "local-path": { "pvc-3": {}, ".standby": { "pvc-6": {} } } },
       w2: { "local-path": t.fixture("symlink", "../../outside") },
       inside: { own: { "pvc-4": {} } },
     },
@@ -31,8 +37,10 @@ t.test("every volume directory that a deletion would reach counts, with or witho
     [
       ["kubelet/local-path/pvc-1", "shop/db"],
       ["kubelet/local-path/pvc-2", undefined],
+      ["kubelet/local-path/.aside/7_pvc-1", "shop/db"],
       ["inside/own/pvc-4", undefined],
       ["w1/local-path/pvc-3", undefined],
+      ["w1/local-path/.standby/pvc-6", undefined],
     ],
   );
 });

@@ -20,13 +20,13 @@ export async function heldVolumes(root: string, { platform }: WithPlatform<"file
     if (basename(kubeletDir) === "snapshots") continue;
     const claims = parseClaimNames(await files.readFile(join(kubeletDir, claimNamesFile), "utf8").catch(() => ""));
     for (const volumeRoot of await volumeRootsOf(root, kubeletDir, { platform })) {
-      const paths = [
-        ...(await foldersIn(volumeRoot, { platform })),
-        ...(await pooledIn(volumeRoot, { platform })),
-      ].sort();
-      // The others are the kubelet's and the file system's own, and the directories of deleted claims.
-      const volumes = paths.filter((path) => !/^(\.|lost\+found$)/.test(basename(path)));
-      held.push(...volumes.map((path) => ({ path, claim: claims.get(basename(path)) })));
+      // A standby is the only copy if its holder is lost, and no other copy has the files that were set aside.
+      for (const folder of [volumeRoot, join(volumeRoot, ".standby"), join(volumeRoot, ".aside")]) {
+        const paths = [...(await foldersIn(folder, { platform })), ...(await pooledIn(folder, { platform }))].sort();
+        // The others are the kubelet's and the file system's own, and the directories of deleted claims.
+        const volumes = paths.filter((path) => !/^(\.|lost\+found$)/.test(basename(path)));
+        held.push(...volumes.map((path) => ({ path, claim: claims.get(basename(path).replace(/^\d+_/, "")) })));
+      }
     }
   }
   return held;
