@@ -53,7 +53,7 @@ async function rebootAll(t: Test, site: ShopSite): Promise<void> {
     const leave = () =>
       index === 1
         ? via.kubectl("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
-        : via.triarch("host", "maintenance", name);
+        : via.triarch("host", "maintenance", name, "on");
     await withoutLoss(t, via, name, () => leave().then(() => machine.cutPower()));
     await machine.powerOn();
     await until(
@@ -62,7 +62,7 @@ async function rebootAll(t: Test, site: ShopSite): Promise<void> {
       async () => (await via.status()).failuresTolerated || undefined,
       pollMs,
     );
-    await (index === 1 ? via.kubectl("uncordon", name) : via.triarch("host", "maintenance", name, "--done"));
+    await (index === 1 ? via.kubectl("uncordon", name) : via.triarch("host", "maintenance", name, "off"));
     await via.kubectl("wait", "--for=condition=Ready", `node/${name}`, "--timeout=300s");
   }
 }
@@ -111,7 +111,7 @@ async function replace(t: Test, site: ShopSite): Promise<void> {
   const name = await new Shop(site.servers[0]).field("db", ".spec.nodeName");
   const [via, added] = [other(site, name), await addServer(site, "n", 4)];
   await withoutLoss(t, via, name, async () => {
-    await via.triarch("host", "maintenance", name);
+    await via.triarch("host", "maintenance", name, "on");
     await via.triarch("member", "remove", name);
     await site.servers.find((server) => server.name === name)!.machine.cutPower();
   });
