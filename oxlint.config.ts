@@ -53,7 +53,7 @@ const folderOrders = {
     "schema",
     "generated",
   ],
-  "libs/ops/plans": ["pools", "volumes", "lifecycle", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
+  "libs/ops/plans": ["pools", "lifecycle", "volumes", "rollout", "virtual-ip", "keys", "host", "model", "settings"],
   "libs/ops/backups": ["volumes", "controller", "replay", "storage", "format", "catalog", "policy", "io"],
   "libs/ops/recovery": [
     "quorum",
@@ -75,8 +75,8 @@ const folderOrders = {
     "forecast",
     "move",
     "proxy",
-    "lifecycle",
     "members",
+    "lifecycle",
     "config",
     "credentials",
     "snapshots",

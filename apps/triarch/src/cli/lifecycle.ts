@@ -35,6 +35,13 @@ export function registerLifecycleCommands(platform: Platform, program: Command):
     .argument("<name>", "a server or an agent")
     .addArgument(new Argument("<state>").choices(["on", "off"]))
     .addOption(timeout("how long to wait for its pods to leave", "10m"))
+    .option("--accept-downtime", "also evict the pods whose volumes cannot follow them, and wait for no successor")
+    .addOption(
+      new Option(
+        "--move-volumes",
+        "before a removal: move every local-path volume away, also those that no pod uses",
+      ).conflicts("acceptDowntime"),
+    )
     .action(lazy(platform, async () => (await commands()).maintenanceCommand));
   targeting(platform, host.command("confirm-off"))
     .description(

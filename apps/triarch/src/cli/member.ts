@@ -33,6 +33,7 @@ export function registerMemberCommands(platform: Platform, program: Command): vo
   );
   access(member.command("remove <member>").description("remove a member permanently"))
     .option("--delete-data", "also delete its data")
+    .option("--leave-volumes", "do not first drain a running server whose volumes have standbys; their pods then wait")
     .action(lazy(platform, async () => (await import("../commands/member.ts")).memberRemoveCommand));
   access(
     member.command("replace <name>").description("replace a local server with an empty one that has a new member id"),

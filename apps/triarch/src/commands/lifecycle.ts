@@ -11,7 +11,7 @@ import {
   type UpgradeOutcome,
 } from "@triarch/admin";
 import { assertNever } from "@triarch/base";
-import { printableJson, printableLines } from "@triarch/reporting";
+import { printableJson, printableLines, usageError } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import { terminalProgress } from "../output/progress.ts";
 import { describeRollbackCheck } from "../output/rollback-check.ts";
@@ -64,12 +64,20 @@ export async function maintenanceCommand(
   platform: Platform,
   name: string,
   state: "on" | "off",
-  flags: ClusterTarget & { readonly timeout: number },
+  flags: ClusterTarget & {
+    readonly timeout: number;
+    readonly acceptDowntime?: boolean;
+    readonly moveVolumes?: boolean;
+  },
   signal: AbortSignal,
 ): Promise<number> {
+  if (state === "off" && (flags.acceptDowntime ?? flags.moveVolumes) === true)
+    throw usageError("--accept-downtime and --move-volumes apply only to `on`");
   const change = state === "on" ? beginMaintenance : endMaintenance;
   await change(await openCluster(flags, { platform }), name, {
     timeoutMs: flags.timeout,
+    acceptsDowntime: flags.acceptDowntime,
+    movesAllVolumes: flags.moveVolumes,
     progress: terminalProgress(platform),
     signal,
   });

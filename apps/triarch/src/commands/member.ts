@@ -57,6 +57,7 @@ export async function memberPromoteCommand(
 
 export interface MemberRemoveOptions extends MemberOptions {
   readonly deleteData?: boolean;
+  readonly leaveVolumes?: boolean;
   readonly logLevel?: string;
 }
 

@@ -16,7 +16,13 @@ function rule(verbs: string, apiGroup: string, resources: string): PolicyRule {
 }
 
 const own = "triarch.dev";
-const drain = [rule("get patch", "", "nodes"), rule("list", "", "pods"), rule("create", "", "pods/eviction")];
+const drain = [
+  rule("get list patch", "", "nodes"),
+  rule("list", "", "pods"),
+  rule("create", "", "pods/eviction"),
+  // It requests the move of a volume that no pod uses.
+  rule("list update", "", "persistentvolumes"),
+];
 const definitions = ["clusters", "hosts", "nodepools", "drills"].map((plural) => `${plural}.${own}`);
 
 export const clusterControllerRules: readonly (readonly [string, readonly PolicyRule[]])[] = [
@@ -40,8 +46,8 @@ export const clusterControllerRules: readonly (readonly [string, readonly Policy
     [
       ...drain,
       rule("get list update", own, "nodepools nodepools/status"),
-      rule("list delete", "", "nodes"),
-      rule("list", "", "namespaces persistentvolumeclaims persistentvolumes"),
+      rule("delete", "", "nodes"),
+      rule("list", "", "namespaces persistentvolumeclaims"),
       rule("list", "policy", "poddisruptionbudgets"),
       rule("list", "storage.k8s.io", "storageclasses csinodes csidrivers csistoragecapacities"),
     ],

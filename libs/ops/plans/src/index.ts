@@ -124,3 +124,14 @@ export {
   type Standby,
 } from "./volumes/standby-state.ts";
 export { volumeGroups } from "./volumes/volume-groups.ts";
+export {
+  concernsDrain,
+  drainRequestPrefix,
+  needsEviction,
+  planVolumeDrain,
+  type DrainOptions,
+  type Hindrance,
+  type SeenVolumes,
+  type VolumeDrain,
+} from "./volumes/drain-plan.ts";
+export { machineClaims, withVolumesMoved, type MachineClaims } from "./pools/movable-claims.ts";

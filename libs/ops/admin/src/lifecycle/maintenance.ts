@@ -1,11 +1,12 @@
 // `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
 import type { ClusterConnection } from "@triarch/cluster-api";
-import { parseMaintenanceRequest, type HostMaintenance } from "@triarch/plans";
+import { parseMaintenanceRequest, type DrainOptions, type HostMaintenance } from "@triarch/plans";
 import { durationText, OperationError, type Progress } from "@triarch/reporting";
 import { readHosts } from "../cluster/objects.ts";
+import { BlockedWatch } from "./blocked-watch.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
 
-export interface MaintenanceOptions {
+export interface MaintenanceOptions extends DrainOptions {
   /** How long to wait for the leader. The request stays afterwards. */
   readonly timeoutMs: number;
   readonly progress: Progress;
@@ -13,27 +14,37 @@ export interface MaintenanceOptions {
 }
 
 /**
- * Resolves when the host may be turned off: its pods are gone, and it does not lead.
+ * Resolves when the host may be turned off: its pods are gone, those with standbys run elsewhere, and it does not lead.
  * @throws OperationError "rejected", with nothing changed, if the quorum would be at risk
  */
 export async function beginMaintenance(
   cluster: ClusterConnection,
   name: string,
-  { timeoutMs, progress, signal }: MaintenanceOptions,
+  { timeoutMs, progress, signal, movesAllVolumes, acceptsDowntime }: MaintenanceOptions,
 ): Promise<void> {
   await using object = await LifecycleObject.open(cluster, signal);
   await requireHost(object, name);
   const id = cluster.platform.random.uuid();
-  await object.request("maintenance", (stored) => ({ hosts: [...requestedExcept(stored, name), { name, id }] }));
+  await object.request("maintenance", (stored) => ({
+    hosts: [...requestedExcept(stored, name), { name, id, movesAllVolumes, acceptsDowntime }],
+  }));
   const remedy = `the request stays; repeat the command to wait, or run \`triarch host maintenance ${name} off\``;
   const deadlineMs = cluster.platform.clock.monotonicMs() + timeoutMs;
+  const watch = new BlockedWatch(cluster.platform.clock);
   const drained = progress.step(`Draining ${name}`, async (step) => {
     const outcome = await object.until((state) => {
       if (!isRequested(state, name)) throw new OperationError("rejected", "another client has ended the maintenance");
       const host = entryOf(state, name);
-      // An earlier request's rejection says nothing about this one.
-      if (host?.phase === "Drained" || (host?.phase === "Rejected" && host.id === id)) return host;
+      // An earlier request's rejection says nothing about this one, and its drain may have left volumes.
+      const isOwn = host?.id === id;
+      if (host?.phase === "Drained" ? isOwn || !movesAllVolumes : host?.phase === "Rejected" && isOwn) return host;
       step.detail(host?.message ?? "");
+      if (watch.hasLasted(host?.isBlocked === true)) {
+        const accept = `run \`triarch host maintenance ${name} on --accept-downtime\` to evict such pods all the same, or `;
+        throw new OperationError("rejected", `${name} is not drained: ${host?.message}`, {
+          remedy: `the drain continues once that is corrected; ${movesAllVolumes ? "" : accept}end it with \`triarch host maintenance ${name} off\``,
+        });
+      }
       if (cluster.platform.clock.monotonicMs() < deadlineMs) return undefined;
       const cause = host?.message ? `: ${host.message}` : "";
       throw new OperationError("timeout", `${name} is not drained after ${durationText(timeoutMs)}${cause}`, {

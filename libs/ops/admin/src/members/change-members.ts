@@ -19,6 +19,7 @@ export interface MemberChangeOptions extends AccessOptions {
   readonly progress: Progress;
   readonly signal: AbortSignal;
   readonly deleteData?: boolean;
+  readonly leaveVolumes?: boolean;
 }
 
 /** Starts another server of a local cluster. */
@@ -61,7 +62,7 @@ export async function removeMember(
         "run `triarch down --delete-data` on the removed host",
       );
     if (cluster !== undefined)
-      return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId), options.progress);
+      return removeServer(cluster, findMember(await MemberAccess.of(cluster).view(), nameOrId), options);
     await removeBareMember(platform, nameOrId, options);
   }
   // The endpoints are read again, without the removed server.

@@ -35,7 +35,14 @@ const name = matching("^([A-Za-z0-9][-A-Za-z0-9_.]*)?$");
 const member = fields<{ id: string; name: string }>({ id: matching("^[0-9a-f]{1,16}$"), name }, "id", "name");
 
 const maintainedHost = fields<NonNullable<LifecycleProgress["maintenance"]>["hosts"][number]>(
-  { name, id: text, phase: oneOf("Waiting", "Rejected", "Draining", "Drained"), message: text, wasCordoned: flag },
+  {
+    name,
+    id: text,
+    phase: oneOf("Waiting", "Rejected", "Draining", "Drained"),
+    message: text,
+    wasCordoned: flag,
+    isBlocked: flag,
+  },
   "name",
   "phase",
 );
@@ -146,7 +153,11 @@ const machine = fields<PoolMachine>(
     tokenId: matching("^[a-z0-9]{6}$"),
     isIdle: flag,
     mustUncordon: flag,
-    keptFor: listOf({ type: "string", maxLength: 317, pattern: "^[-a-z0-9]+/[-a-z0-9.]+$" }),
+    keptFor: listOf({
+      type: "string",
+      maxLength: 350,
+      pattern: "^([-a-z0-9]+/|the [-a-z ]+ of ([-a-z0-9]+/)?)[-a-z0-9.]+$",
+    }),
   },
   "name",
   "phase",

@@ -1,6 +1,13 @@
 // The leader's real tasks, pass by pass, with changes of leader and failing requests between the passes.
 import t from "tap";
-import type { Node } from "@triarch/apimachinery";
+import {
+  copyReportAnnotation,
+  handoverRequestOf,
+  localPath,
+  volumeAnnotations,
+  withHolding,
+  type Node,
+} from "@triarch/apimachinery";
 import { clusterControllers } from "@triarch/auth";
 import { type ClusterObject, type DrillObject, HostRegistry, recordSecret } from "@triarch/cluster-api";
 import { type NodePool, storeOwner } from "@triarch/plans";
@@ -125,6 +132,42 @@ t.test("maintenance waits for a disruption budget, and uncordons afterwards", as
   leader.request("maintenance", null);
   await leader.run(1);
   t.equal(api.get<Node>("nodes/s2")?.spec?.unschedulable, false);
+});
+
+t.test("maintenance holds a pod whose volume cannot follow, and moves an unused volume for a removal", async (t) => {
+  const leader = await startedLeader();
+  const { api } = leader;
+  const able = { ...ready, metadata: { annotations: { [copyReportAnnotation]: "{}" } } };
+  for (const name of ["s2", "s3"]) api.put(`nodes/${name}`, able);
+  const annotations = {
+    [volumeAnnotations.provisionedBy]: localPath.provisioner,
+    [volumeAnnotations.selectedNode]: "s2",
+  };
+  const spec = { claimRef: { namespace: "default", name: "data" } };
+  const holding = { generation: 0, lagMs: 60_000, obstacle: { code: "noRoom", message: "s3 is full" } } as const;
+  api.put(
+    "persistentvolumes/pv",
+    withHolding({ metadata: { annotations }, spec, status: { phase: "Bound" } }, holding),
+  );
+  const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+  api.put("pods/db", { metadata: { namespace: "default" }, spec: { nodeName: "s2", volumes } });
+  const after = async (request: object) => {
+    leader.request("maintenance", { hosts: [{ name: "s2", ...request }] });
+    await leader.run(10);
+    return leader.progress("maintenance");
+  };
+  const held = {
+    phase: "Draining",
+    isBlocked: true,
+    message: /default.db .default.data cannot move, because s3 is full/,
+  };
+  t.match(await after({ id: "m1" }), { hosts: [held] });
+  t.ok(api.get("pods/db"));
+  t.match(await after({ id: "m2", acceptsDowntime: true }), { hosts: [{ phase: "Drained" }] });
+  t.match(await after({ id: "m3", movesAllVolumes: true }), {
+    hosts: [{ phase: "Draining", message: /1 volume remains/ }],
+  });
+  t.match(handoverRequestOf(api.get("persistentvolumes/pv") ?? {}), { kind: "move" });
 });
 
 t.test("maintenance of the leader moves the leadership first", async (t) => {

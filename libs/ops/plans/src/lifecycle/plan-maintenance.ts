@@ -4,10 +4,11 @@
 //  M1. A voter is admitted only while the ready voters that are not in maintenance are a majority without it.
 //  M2. While a voter is in maintenance, this operation has the turn, so that no other one takes a second voter down.
 import type { OperationProgress } from "../model/operations.ts";
+import type { DrainOptions } from "../volumes/drain-plan.ts";
 import { namesOf, votersOf, type HostFacts, type ServerFacts } from "./hosts.ts";
 
 export interface MaintenanceRequest {
-  readonly hosts: readonly { readonly name: string; readonly id: string }[];
+  readonly hosts: readonly (DrainOptions & { readonly name: string; readonly id: string })[];
 }
 
 export interface HostMaintenance {
@@ -17,6 +18,8 @@ export interface HostMaintenance {
   readonly message: string;
   /** Its Node was cordoned before, and stays so afterwards. */
   readonly wasCordoned?: boolean | undefined;
+  /** A volume cannot leave until the operator acts. */
+  readonly isBlocked?: boolean | undefined;
 }
 
 export interface MaintenanceProgress extends OperationProgress {
@@ -36,8 +39,14 @@ export interface MaintenanceView {
 export function parseMaintenanceRequest(value: unknown): MaintenanceRequest {
   const { hosts } = Object(value) as { readonly hosts?: unknown };
   const entries = (Array.isArray(hosts) ? hosts : []).flatMap((entry: unknown) => {
-    const { name, id } = Object(entry) as Readonly<Record<string, unknown>>;
-    return typeof name === "string" && /^[a-z0-9][a-z0-9.-]*$/.test(name) && typeof id === "string" ? { name, id } : [];
+    const { name, id, movesAllVolumes, acceptsDowntime } = Object(entry) as Readonly<Record<string, unknown>>;
+    const options = {
+      ...(movesAllVolumes === true && { movesAllVolumes }),
+      ...(acceptsDowntime === true && { acceptsDowntime }),
+    };
+    return typeof name === "string" && /^[a-z0-9][a-z0-9.-]*$/.test(name) && typeof id === "string"
+      ? { name, id, ...options }
+      : [];
   });
   return { hosts: [...new Map(entries.map((entry) => [entry.name, entry])).values()] };
 }
@@ -53,10 +62,12 @@ export function planMaintenance(view: MaintenanceView): MaintenanceProgress | un
   const stored = (name: string) => progress?.hosts.find((host) => host.name === name);
   const admitted = request.hosts.flatMap(({ name }) => stored(name) ?? []).filter(isAdmitted);
   const hosts: HostMaintenance[] = [];
-  for (const { name, id } of request.hosts) {
+  for (const { name, id, movesAllVolumes } of request.hosts) {
     const previous = stored(name);
     if (previous !== undefined && (isAdmitted(previous) || (previous.phase === "Rejected" && previous.id === id))) {
-      hosts.push({ ...previous, id });
+      // A host that is drained may still have the volumes that no pod uses.
+      const isReopened = previous.phase === "Drained" && previous.id !== id && movesAllVolumes === true;
+      hosts.push({ ...previous, id, ...(isReopened && { phase: "Draining" }) });
       continue;
     }
     const entry = { name, id, ...(isVoter({ name }) ? admitVoter(view, name, admitted) : undefined) };

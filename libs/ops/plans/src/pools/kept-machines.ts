@@ -1,5 +1,7 @@
-// A machine with the only copy of a bound claim is neither drained nor deleted. It stays `Ready` or `NotReady`, with
-// `keptFor` set, so that an earlier release still reads the status. One that is not ready no longer counts towards the size.
+// A machine with the only copy of a bound claim is not deleted, and is drained only if its volumes can move. Otherwise it
+// stays `Ready` or `NotReady`, with `keptFor` set, so that an earlier release still reads the status. One that is not ready
+// no longer counts towards the size.
+import { onlyCopyRemedy } from "../volumes/only-copies.ts";
 import { inPhase } from "./machine-phases.ts";
 import { isSetAside, type PoolMachine } from "./node-pool.ts";
 import type { PoolObservation } from "./observation.ts";
@@ -14,6 +16,11 @@ const claimsNamedMax = 5;
 export function holdsClaims({ name }: PoolMachine, { claims, listed, nodes }: PoolObservation): boolean {
   const isGone = listed !== undefined && listed.size > 0 && !listed.has(name) && nodes.get(name)?.isReady !== true;
   return claims.has(name) && !isGone;
+}
+
+/** A drain would leave the only copy of a claim on it. */
+export function isTied(machine: PoolMachine, observed: PoolObservation): boolean {
+  return holdsClaims(machine, observed) && !observed.movable.has(machine.name);
 }
 
 /** @param reason why the pool would otherwise remove it */
@@ -32,12 +39,20 @@ export function withClaimsRespected(machine: PoolMachine, observed: PoolObservat
   if (!holdsClaims(machine, observed))
     return isSetAside(machine) ? inPhase(machine, "Deleting", "it is dead") : machine;
   if (isSetAside(machine)) return kept(machine, "it is not ready", observed);
+  if (machine.phase === "Draining" && !isTied(machine, observed)) return machine;
   if (!["Draining", "Deleting", "Abandoned"].includes(machine.phase)) return machine;
   return kept(machine, machine.message ?? "it is not needed", observed);
 }
 
+export function releaseRemedy(keptFor: readonly string[]): string {
+  // Other copies belong to claims that are in use elsewhere, and that must not be deleted.
+  const claims = keptFor.filter((entry) => onlyCopyRemedy(entry) === undefined);
+  const others = keptFor.flatMap((entry) => onlyCopyRemedy(entry) ?? []);
+  return [...others, ...(claims.length > 0 ? [deletionRemedy(claims)] : [])].join("; ");
+}
+
 /** @param claims `namespace/name` */
-export function releaseRemedy(claims: readonly string[]): string {
+function deletionRemedy(claims: readonly string[]): string {
   const byNamespace = Map.groupBy(
     claims.map((claim) => claim.split("/")),
     ([namespace]) => namespace,

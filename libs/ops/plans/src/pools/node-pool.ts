@@ -58,7 +58,7 @@ export interface PoolMachine {
   readonly isIdle?: true | undefined;
   /** The pool cordoned it, and must undo that. */
   readonly mustUncordon?: true | undefined;
-  /** The pool would remove it, but it has the only copy of these claims, each as `namespace/name`. */
+  /** The pool would remove it, but it has the only copy of these claims, each as `namespace/name`, or of the files described. */
   readonly keptFor?: readonly string[] | undefined;
 }
 

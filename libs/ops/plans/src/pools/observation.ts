@@ -37,5 +37,7 @@ export interface PoolObservation {
   readonly idleWithClaims: ReadonlySet<string>;
   /** By machine: the bound claims whose only copy it has, if any. */
   readonly claims: ReadonlyMap<string, readonly string[]>;
+  /** Those of these machines whose volumes a drain would move to other nodes. */
+  readonly movable: ReadonlySet<string>;
   newMachine(): Pick<PoolMachine, "name" | "tokenId">;
 }

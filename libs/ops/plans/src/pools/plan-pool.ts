@@ -6,8 +6,9 @@
 //      Up to `desired` machines that are set aside do not count.
 //  I3. A dead machine is given up only while fewer than `replacementsMax` machines are missing or starting.
 //  I4. While most nodes look dead, nothing is created, drained or deleted.
-//  I5. A machine that exists and has the only copy of a bound claim is not drained or deleted (kept-machines.ts).
-import { holdsClaims, kept, withClaimsRespected } from "./kept-machines.ts";
+//  I5. A machine that exists and has the only copy of a bound claim is not deleted, and is drained only if its
+//      volumes can move (kept-machines.ts).
+import { isTied, kept, withClaimsRespected } from "./kept-machines.ts";
 import { inPhase, nextPhase, withReadiness } from "./machine-phases.ts";
 import { isSetAside, type MachinePhase, type NodePoolStatus, type PoolMachine } from "./node-pool.ts";
 import type { PoolObservation } from "./observation.ts";
@@ -88,13 +89,13 @@ function mayDrainIdle(machines: readonly PoolMachine[], desired: number, observe
   const { policy, idle, wanted } = observed;
   const counted = machines.filter((machine) => !isSetAside(machine));
   const isSettled = counted.length === desired && counted.every(({ phase }) => phase === "Ready");
-  const isIdle = counted.some((machine) => machine.name === idle && !holdsClaims(machine, observed));
+  const isIdle = counted.some((machine) => machine.name === idle && !isTied(machine, observed));
   return isSettled && desired > policy.minSize && wanted.length === 0 && isIdle;
 }
 
 function isIdleHolder(machine: PoolMachine, desired: number, observed: PoolObservation): boolean {
   const isIdle = machine.phase === "Ready" && observed.idleWithClaims.has(machine.name);
-  return isIdle && desired > observed.policy.minSize && machine.keptFor === undefined && holdsClaims(machine, observed);
+  return isIdle && desired > observed.policy.minSize && machine.keptFor === undefined && isTied(machine, observed);
 }
 
 function withoutSurplus(machines: readonly PoolMachine[], desired: number, observed: PoolObservation): PoolMachine[] {
@@ -103,10 +104,11 @@ function withoutSurplus(machines: readonly PoolMachine[], desired: number, obser
   const drainsMax = observed.isDeleting ? Infinity : observed.policy.replacementsMax;
   for (let live = result.filter(isLive); live.length > desired; live = result.filter(isLive)) {
     const inZone = (machine: PoolMachine): number => live.filter(({ zone }) => zone === machine.zone).length;
-    const staysInService = (machine: PoolMachine): boolean =>
-      machine.phase !== "NotReady" && holdsClaims(machine, observed);
-    const rank = (machine: PoolMachine): number =>
-      staysInService(machine) ? livePhases.length : livePhases.indexOf(machine.phase);
+    const staysInService = (machine: PoolMachine): boolean => machine.phase !== "NotReady" && isTied(machine, observed);
+    const rank = (machine: PoolMachine): number => {
+      if (staysInService(machine)) return livePhases.length + 1;
+      return observed.movable.has(machine.name) ? livePhases.length : livePhases.indexOf(machine.phase);
+    };
     const surplus = live
       .toSorted((left, right) => rank(left) - rank(right) || inZone(right) - inZone(left))
       .slice(0, live.length - desired);
@@ -114,7 +116,7 @@ function withoutSurplus(machines: readonly PoolMachine[], desired: number, obser
     if (chosen === undefined || chosen.phase === "Creating") break;
     if (staysInService(chosen))
       return result.map((machine) => (surplus.includes(machine) ? kept(machine, reason, observed) : machine));
-    if (holdsClaims(chosen, observed)) {
+    if (isTied(chosen, observed)) {
       result[result.indexOf(chosen)] = kept(chosen, reason, observed);
       continue;
     }

@@ -124,3 +124,24 @@ t.test("a list without any machine does not release it, and one with its replace
   world.run(30);
   t.notMatch(JSON.stringify(world.status), "m0");
 });
+
+t.test(
+  "a machine whose volumes can move is drained after the others, and deleted only once they have left",
+  async (t) => {
+    const world = settled({ size: 2 });
+    world.movable.add("m0");
+    world.spec = { ...world.spec, size: 1 };
+    world.run(30);
+    t.strictSame(existing(world), ["m0"]);
+    world.spec = { ...world.spec, size: 0 };
+    world.drainResult = "1 volume remains";
+    world.run(30);
+    t.strictSame(world.names("Draining"), ["m0"]);
+    world.drainResult = "";
+    world.run(30);
+    t.strictSame(existing(world), ["m0"], "the end of the drain alone does not release it");
+    world.claims.clear();
+    world.run(10);
+    t.strictSame(existing(world), []);
+  },
+);

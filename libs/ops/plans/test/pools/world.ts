@@ -28,6 +28,7 @@ export class World {
   idle: string | undefined;
   /** By machine. */
   readonly claims = new Map<string, readonly string[]>();
+  readonly movable = new Set<string>();
   readonly #rng: Rng;
   #late: { name: string; atMs: number }[] = [];
   #calls = new Map<string, Call>();
@@ -84,6 +85,7 @@ export class World {
       idle: this.idle,
       idleWithClaims: new Set([...this.claims.keys()].filter((name) => name === this.idle)),
       claims: this.claims,
+      movable: this.movable,
       newMachine: () => ({ name: `m${this.#named++}` }),
     });
     this.status = plan.status;

@@ -1,5 +1,5 @@
 // Runs `planMaintenance` on the leader, drains the admitted hosts, and moves the leadership away from them.
-import { drainStep, ifExists, objectKey, objectRefs, type RemainingPod, setUnschedulable } from "@triarch/cluster-api";
+import { describeRemaining, ifExists, NodeDrain, objectKey, objectRefs, setUnschedulable } from "@triarch/cluster-api";
 import type { Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import {
@@ -9,17 +9,19 @@ import {
   planMaintenance,
   serverFacts,
   successorOf,
+  type DrainOptions,
   type HostMaintenance,
 } from "@triarch/plans";
 import type { LeaderPass, LeaderTask } from "../leader-task.ts";
 
-const podsNamedMax = 3;
 /** A disruption budget may hold up a drain for days, and each step sends an eviction for every pod. */
 const drainIntervalMsMin = 2_000;
 
 export class MaintenanceTask implements LeaderTask {
   readonly name = "maintenance";
   #drainedAtMs = -Infinity;
+  /** By host. */
+  readonly #drains = new Map<string, NodeDrain>();
 
   async sync(pass: LeaderPass): Promise<boolean> {
     const { cluster, kube, clock, mayTakeTurn, leader } = pass;
@@ -37,6 +39,8 @@ export class MaintenanceTask implements LeaderTask {
     for (const host of before.filter(({ name }) => !admitted.some((kept) => kept.name === name)))
       await release(pass, host);
     await pass.writeProgress(planned);
+    for (const name of this.#drains.keys())
+      if (!admitted.some((host) => host.name === name && host.phase === "Draining")) this.#drains.delete(name);
     if (planned === undefined) return false;
 
     const names = admitted.map(({ name }) => name);
@@ -51,12 +55,21 @@ export class MaintenanceTask implements LeaderTask {
     }
     if (clock.monotonicMs() - this.#drainedAtMs >= drainIntervalMsMin) {
       const hosts: HostMaintenance[] = [];
-      for (const host of planned.hosts) hosts.push(host.phase === "Draining" ? await drain(pass, host) : host);
+      for (const host of planned.hosts) {
+        const options = request.hosts.find(({ name }) => name === host.name) ?? {};
+        hosts.push(host.phase === "Draining" ? await drain(pass, host, this.#drainOf(host), options) : host);
+      }
       this.#drainedAtMs = clock.monotonicMs();
       const drained = { ...planned, hosts };
       await pass.writeProgress(drained);
     }
     return planned.hosts.some(({ phase }) => phase === "Draining" || phase === "Waiting");
+  }
+
+  #drainOf({ name }: HostMaintenance): NodeDrain {
+    const known = this.#drains.get(name) ?? new NodeDrain(name);
+    this.#drains.set(name, known);
+    return known;
   }
 }
 
@@ -67,13 +80,18 @@ async function cordonedAmong(kube: KubeClient, hosts: readonly { readonly name: 
   return nodes.flatMap((node) => (node?.spec?.unschedulable === true ? (node.metadata?.name ?? []) : []));
 }
 
-async function drain({ kube, clock, leader }: LeaderPass, host: HostMaintenance): Promise<HostMaintenance> {
-  const remaining = await drainStep(kube, host.name, clock);
+async function drain(
+  { kube, clock, leader }: LeaderPass,
+  host: HostMaintenance,
+  nodeDrain: NodeDrain,
+  options: DrainOptions,
+): Promise<HostMaintenance> {
+  const remaining = await nodeDrain.step(kube, clock, options);
   const leadership = leader.name === host.name ? "it still leads, because no other voter is ready" : "";
-  const message = remaining.length > 0 ? describePods(remaining) : leadership;
+  const message = remaining.length > 0 ? describeRemaining(remaining) : leadership;
   const phase = message === "" ? "Drained" : "Draining";
   await showInHost(kube, host.name, phase);
-  return { ...host, phase, message };
+  return { ...host, phase, message, isBlocked: remaining.some(({ reason }) => reason === "blocked") || undefined };
 }
 
 async function release(pass: LeaderPass, { name, wasCordoned }: HostMaintenance): Promise<void> {
@@ -87,12 +105,4 @@ async function showInHost(kube: KubeClient, name: string, maintenance: string | 
   const options = { type: "merge", subresource: "status", fieldManager: "triarch-maintenance" } as const;
   // An agent that has never reported has no Host object.
   await ifExists(kube.patch(objectRefs.hosts, objectKey(name), { status: { maintenance } }, options));
-}
-
-/** Pods that are held up come first. */
-function describePods(pods: readonly RemainingPod[]): string {
-  const isHeldUp = ({ reason }: RemainingPod): number => Number(reason === "budget" || reason === "failed");
-  const named = pods.toSorted((left, right) => isHeldUp(right) - isHeldUp(left)).slice(0, podsNamedMax);
-  const list = named.map(({ namespace, name, message }) => `${namespace}/${name} (${message})`).join(", ");
-  return `${pods.length === 1 ? "1 pod remains" : `${pods.length} pods remain`}: ${list}`;
 }

@@ -7,9 +7,12 @@ import {
   ConditionTimers,
   idleMachines,
   isUnschedulable,
+  type MachineClaims,
   machinesWanted,
   type NodePool,
+  nodesByName,
   poolPolicy,
+  withVolumesMoved,
 } from "@triarch/plans";
 import type { LeaderPass } from "../leader-task.ts";
 
@@ -20,7 +23,7 @@ export interface ScalingAdvice {
   readonly wanted: ReadonlyMap<string, readonly (string | undefined)[]>;
   /** At most one in the cluster, because its pods need the space on the others. */
   readonly idle: string | undefined;
-  /** The machines that were idle at the last simulation, and have the only copy of a claim. */
+  /** The machines that were idle at the last simulation, and have the only copy of a claim that cannot move. */
   readonly idleWithClaims: ReadonlySet<string>;
 }
 
@@ -33,7 +36,7 @@ export class Autoscaler {
     { kube, clock }: Pick<LeaderPass, "kube" | "clock">,
     pools: readonly NodePool[],
     nodes: readonly Node[],
-    claims: ReadonlyMap<string, readonly string[]>,
+    { claims, movable }: MachineClaims,
   ): Promise<ScalingAdvice> {
     const none = { wanted: new Map(), idle: undefined, idleWithClaims: this.#idleWithClaims };
     const growing = pools.filter((pool) => (pool.status?.desired ?? Infinity) < poolPolicy(pool).maxSize);
@@ -59,11 +62,14 @@ export class Autoscaler {
     );
     // Separately, because only so many are simulated at once, and those with claims must not crowd out the others.
     const groups = Map.groupBy(idleAfterMs.keys(), (name) => claims.has(name));
-    const idleNow = [...groups.values()].flatMap((names) => idleMachines(names, view));
+    const moved = { ...view, volumes: withVolumesMoved(view.volumes, nodesByName(nodes), movable) };
+    const idleNow = [...groups.values()].flatMap((names) => idleMachines(names, moved));
     const ages = this.#idleTimers.observe(idleNow, clock.monotonicMs());
     const due = [...ages].filter(([name, ageMs]) => ageMs >= (idleAfterMs.get(name) ?? Infinity)).map(([name]) => name);
-    this.#idleWithClaims = new Set(due.filter((name) => claims.has(name)));
-    const idle = isSettled ? due.find((name) => !claims.has(name)) : undefined;
+    this.#idleWithClaims = new Set(due.filter((name) => claims.has(name) && !movable.has(name)));
+    const idle = isSettled
+      ? (due.find((name) => !claims.has(name)) ?? due.find((name) => movable.has(name)))
+      : undefined;
     return { wanted, idle, idleWithClaims: this.#idleWithClaims };
   }
 }

@@ -20,14 +20,14 @@ export class NodePools {
     this.#controllers = new Map(uids.map((uid) => [uid, this.#controllers.get(uid) ?? new PoolController(pass)]));
     const listed = await listObjects<Node>(pass.kube, resourceRefs.nodes);
     const nodes = new Map(listed.map((node) => [node.metadata?.name ?? "", node]));
-    const claims = await readPoolClaims(pass.kube, pools);
-    const advice = await this.#autoscaler.advise(pass, pools, listed, claims);
+    const held = await readPoolClaims(pass.kube, pools, nodes);
+    const advice = await this.#autoscaler.advise(pass, pools, listed, held);
     const failures: string[] = [];
     let isChanging = false;
     for (const pool of pools) {
       try {
         const controller = this.#controllers.get(pool.metadata.uid ?? "");
-        if (await controller?.sync(pool, { ...pass, nodes, claims, advice })) isChanging = true;
+        if (await controller?.sync(pool, { ...pass, nodes, ...held, advice })) isChanging = true;
       } catch (error) {
         failures.push(`${pool.metadata.name}: ${messageOf(error)}`);
       }

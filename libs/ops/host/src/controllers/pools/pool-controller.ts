@@ -1,12 +1,21 @@
 // One pass over one NodePool: observe, plan, write the status, and only then act on it.
 import { isDeepStrictEqual } from "node:util";
-import { drainStep, ifExists, objectKey, objectRefs, objectsGroup, setUnschedulable } from "@triarch/cluster-api";
+import {
+  describeRemaining,
+  ifExists,
+  NodeDrain,
+  objectKey,
+  objectRefs,
+  objectsGroup,
+  setUnschedulable,
+} from "@triarch/cluster-api";
 import { randomSuffix, type Node } from "@triarch/apimachinery";
 import { generateBootstrapToken } from "@triarch/auth";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import {
   ConditionTimers,
   isMachineName,
+  type MachineClaims,
   machinePrefix,
   type NodePool,
   type NodePoolStatus,
@@ -31,10 +40,8 @@ import type { AgentProvider } from "./agent-provider.ts";
 /** Keeps the object until its machines are gone. */
 const finalizer = `${objectsGroup}/machines`;
 
-export interface PoolPass extends LeaderPass {
+export interface PoolPass extends LeaderPass, MachineClaims {
   readonly nodes: ReadonlyMap<string, Node>;
-  /** By machine: the bound claims whose only copy it has. */
-  readonly claims: ReadonlyMap<string, readonly string[]>;
   readonly advice: ScalingAdvice;
 }
 
@@ -44,6 +51,7 @@ export class PoolController {
   readonly #calls: ProviderCalls;
   readonly #timers = new ConditionTimers();
   #drains = new Map<string, string>();
+  readonly #nodeDrains = new Map<string, { readonly drain: NodeDrain; readonly hadClaims: boolean }>();
   /** The generation of the pool whose labels this server has applied to every Node. */
   #labelledGeneration: number | undefined;
 
@@ -87,7 +95,7 @@ export class PoolController {
   #plan(
     pool: NodePool,
     machines: readonly PoolMachine[],
-    { topology, clock, random, nodes, claims, advice }: PoolPass,
+    { topology, clock, random, nodes, claims, movable, advice }: PoolPass,
   ) {
     const prefix = machinePrefix(pool.metadata.name, topology.clusterId);
     const ages = this.#timers.observe(machines.map(phaseKey), clock.monotonicMs());
@@ -107,6 +115,7 @@ export class PoolController {
       idle: advice.idle,
       idleWithClaims: advice.idleWithClaims,
       claims,
+      movable,
       newMachine: () => ({
         name: prefix + randomSuffix(random),
         tokenId: pool.spec.provider.type === "exec" ? generateBootstrapToken({ platform: { random } }).id : undefined,
@@ -162,7 +171,7 @@ export class PoolController {
   }
 
   async #act(pool: NodePool, machines: readonly PoolMachine[], context: CallContext, pass: PoolPass): Promise<void> {
-    const { kube, clock, nodes } = pass;
+    const { kube, nodes } = pass;
     const drains = new Map<string, string>();
     const isRelabelling = this.#labelledGeneration !== pool.metadata.generation;
     for (const machine of machines) {
@@ -177,15 +186,25 @@ export class PoolController {
         const isGone = this.#calls.stateOf(machine)?.kind === "succeeded";
         if (isGone) await ifExists(kube.delete(resourceRefs.nodes, objectKey(name)));
       } else if (phase === "Draining") {
-        const [pod, ...more] = await drainStep(kube, name, clock);
-        drains.set(name, pod ? `${more.length + 1} pods remain; ${pod.namespace}/${pod.name}: ${pod.message}` : "");
+        drains.set(name, await this.#drain(name, pass));
       } else {
         if (machine.mustUncordon === true) await setUnschedulable(kube, name, false);
         if (isRelabelling || !hasLabels(node, pool, zone)) await applyLabels(kube, node, pool, zone);
       }
     }
     this.#drains = drains;
+    for (const name of this.#nodeDrains.keys()) if (!drains.has(name)) this.#nodeDrains.delete(name);
     this.#labelledGeneration = pool.metadata.generation;
+  }
+
+  /** @returns what remains, or "" */
+  async #drain(name: string, { kube, clock, claims }: PoolPass): Promise<string> {
+    const known = this.#nodeDrains.get(name);
+    const [drain, hadClaims] = [known?.drain ?? new NodeDrain(name), known?.hadClaims === true || claims.has(name)];
+    this.#nodeDrains.set(name, { drain, hadClaims });
+    // Otherwise its volumes are those of deleted claims, which end when their pods are evicted.
+    const remaining = await drain.step(kube, clock, { movesAllVolumes: hadClaims, acceptsDowntime: !hadClaims });
+    return remaining.length === 0 ? "" : describeRemaining(remaining);
   }
 }
 
