@@ -1,5 +1,5 @@
 // Standbys, drains, moves and promotions, on a local cluster with containers. The pod writes to two volumes in turn.
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, readlink, rm, writeFile } from "node:fs/promises";
 import t from "tap";
 import {
   copyReportOf,
@@ -85,15 +85,7 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
       return all.length === 2 && all.every((one) => (copyReportOf(node, one)?.atMs ?? 0) > sinceMs) ? name : undefined;
     });
   };
-  const request = async (kind: string, to?: string) => {
-    const [name, id] = [(await volumes())[0]!.metadata!.name!, `t${Date.now()}`];
-    await cluster.mustKubectl(["annotate", "pv", name, `triarch.dev/handover=${JSON.stringify({ id, kind, to })}`]);
-    return until("the outcome", patienceMs, async () => {
-      const outcome = holdingOf(await cluster.get<PersistentVolume>("pv", name))?.outcome;
-      return outcome?.id === id ? outcome : undefined;
-    });
-  };
-
+  const volume = (...args: string[]) => cluster.triarch(["volume", ...args], { timeoutMs: patienceMs });
   const { clusterId } = await cluster.status();
   const plug = async (node: string, state: "up" | "down") => {
     const text = `index=$(ip -n "$0" -o link show eth0 | grep -oP '@if\\K\\d+')
@@ -119,12 +111,12 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
   await cluster.mustTriarch(["snapshot", "save", cluster.file("snapshot")]);
 
   await t.test("a move goes to any node, also if both kubelets die during it", async (t) => {
-    const moved = request("move", third);
+    const moved = volume("move", "default/data-db-0", "--node", third);
     const isStopping = async () =>
       (await volumes()).some((one) => holdingOf(one)?.handover?.phase !== "copying" && holdingOf(one)?.handover);
     await until("the stop", patienceMs, async () => (await isStopping()) || undefined, 50);
     await Promise.all([second, third].map((name) => cluster.kill(`${name}-kubelet`)));
-    t.match(await moved, { state: "done" });
+    t.match(await moved, { exitCode: 0, stdout: /log-db-0/ });
     t.ok(hasEveryWrite(await nextStart(2)));
     t.equal(await holders(), third);
   });
@@ -140,7 +132,7 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
   await t.test("the standby of a lost machine takes over once its pod has stopped", async (t) => {
     await kubectl("annotate pvc --all triarch.dev/promote-within=3m");
     const next = await standby();
-    t.match(await request("promotion"), { state: "failed", message: /is ready and has its files/ });
+    t.match(await volume("promote", "default/log-db-0", "--yes"), { exitCode: 1, stderr: /ready and has its files/ });
     const before = Number((await journal()).at(-1)?.split(" ")[1]);
     await plug(third, "down");
     const start = await nextStart(4);
@@ -148,16 +140,49 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
     t.ok(start.log - start.data <= 1 && start.log >= start.data, "the two volumes are of one moment", start);
     t.ok(start.data > before - 150 && start.data < start.acknowledged, "at most 15 s before the loss", start);
     await plug(third, "up");
-    const data = (await volumes()).find(({ spec }) => spec?.claimRef?.name === "data-db-0")!;
-    const { atMs } = await until("the files to be set aside", patienceMs, async () =>
-      copyReportOf(await cluster.get<Node>("node", third), data, "aside"),
+    await until(
+      "the files aside",
+      patienceMs,
+      async () => /aside/.exec((await volume("list", "default/data-db-0")).stdout)?.[0],
     );
-    t.ok(atMs);
+    await cluster.mustTriarch([
+      "volume",
+      "restore",
+      "default/data-db-0",
+      "--set-aside",
+      "--to-dir",
+      cluster.file("later"),
+    ]);
+    t.ok(
+      Number(await readFile(cluster.file("later/data/count"), "utf8")) >= start.acknowledged,
+      "its later writes can be fetched",
+    );
+    t.match(await volume("discard", "default/data-db-0", "--yes"), { exitCode: 0 });
     const acks = (await journal())
       .map((line) => line.split(" "))
       .map(([word, count]) => [word, Number(count)] as const);
     const breaks = acks.filter(([word, count], index) => word === "ack" && count !== acks[index - 1]![1] + 1);
     t.same(breaks, [], "there was one writer at any time");
+  });
+
+  await t.test("a move converts a plain directory, on its own node", async (t) => {
+    const [holder, count] = [await holders(), (await starts()).length];
+    await kubectl("scale sts db --replicas=0");
+    await kubectl("wait --for=delete pod/db-0");
+    const paths = (await volumes()).map(({ spec }) => spec!.local!.path);
+    const unpool = 'for path; do cp -aT "$path/." "$path.plain"; rm "$path"; mv "$path.plain" "$path"; done';
+    await runCommand("sh", ["-ec", unpool, "sh", ...paths], { platform });
+    await cluster.kill(`${holder}-kubelet`);
+    await kubectl("scale sts db --replicas=1");
+    await nextStart(count);
+    await until(
+      "the report",
+      patienceMs,
+      async () => (await volumes()).every((one) => holdingOf(one)?.obstacle?.code === "plain") || undefined,
+    );
+    t.match(await volume("move", "default/data-db-0", "--node", holder), { exitCode: 0 });
+    t.ok(hasEveryWrite(await nextStart(count + 1)));
+    t.match(await Promise.all(paths.map((path) => readlink(path))), [/^\.pool/, /^\.pool/]);
   });
   if (!t.passing()) t.comment(await kubectl("get events --sort-by=.metadata.resourceVersion"));
 });
