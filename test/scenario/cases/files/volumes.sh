@@ -156,7 +156,7 @@ start-staging() {
   echo restore "$(cat moments/*-"$time" | head -1)" >>$counter_log
   in-background triarch volume restore default/counter --to-time "$(iso-time "$time")" --yes
 }
-is-in-staging() { [ -e "$work/staged" ]; }
+is-in-staging() { [ -e "$work/staged/data" ]; }
 
 start-switch() { start-staging; }
 is-in-switch() { compgen -G 'data/kubelet/local-path/.switching/pvc-*' >/dev/null; }
