@@ -13,6 +13,8 @@ export interface ProgramOptions {
   readonly purpose: string;
   /** It gets no other variables, except for `PATH` and the locale. */
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Turns a line of its standard error into text for the operator. */
+  readonly errorTextOf?: (line: string) => string;
 }
 
 const stderrLengthMax = 1_000;
@@ -65,7 +67,8 @@ export class Program implements Disposable {
   async succeeded(codes: readonly number[] = [0]): Promise<void> {
     const code = await this.#exit.promise;
     if (codes.includes(code)) return;
-    const cause = this.#stderr.trim().split("\n").slice(-3).join("; ") || `exit code ${code}`;
+    const lines = this.#stderr.trim().split("\n").slice(-3);
+    const cause = lines.map(this.#options.errorTextOf ?? String).join("; ") || `exit code ${code}`;
     throw new VolumeError("program", `cannot ${this.#options.purpose}: ${cause}`);
   }
 

@@ -56,7 +56,8 @@ export async function runRestic(platform: Platform, run: ResticRun): Promise<num
   const readOnly = { ...confinement?.readOnly, ...(!dirname(file).startsWith("/usr/") && { [file]: file }) };
   const command = confinement === undefined ? plain : confined({ ...confinement, readOnly }, plain);
   const env = { ...goSettings, RESTIC_REPOSITORY: url, RESTIC_PASSWORD: password, RESTIC_PROGRESS_FPS: "1" };
-  using restic = new Program(platform, run.isBackground ? inBackground(command) : command, { signal, purpose, env });
+  const options = { signal, purpose, env, errorTextOf: resticErrorText };
+  using restic = new Program(platform, run.isBackground ? inBackground(command) : command, options);
   restic.stdin.end();
   for await (const lines of recordsOf(restic.stdout, "\n")) {
     for (const line of lines) {
@@ -66,4 +67,11 @@ export async function runRestic(platform: Platform, run: ResticRun): Promise<num
   }
   await restic.succeeded(run.codes);
   return restic.exitCode();
+}
+
+/** With `--json`, restic prints its errors as objects too. */
+export function resticErrorText(line: string): string {
+  const { message, error } = jsonObjectOf(line) ?? {};
+  const text = message ?? (Object(error) as Record<string, unknown>)["message"];
+  return typeof text === "string" ? text : line;
 }
