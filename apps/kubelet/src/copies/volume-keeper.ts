@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import { isFileName, messageOf } from "@triarch/base";
 import { localPathNode, reclaimingNode, type NodeVolumeReport, type PersistentVolume } from "@triarch/apimachinery";
-import { discard, shortageOf, timesIn, VolumeError, type Shortage } from "@triarch/volumes";
+import { discard, removeLeftovers, shortageOf, timesIn, VolumeError, type Home, type Shortage } from "@triarch/volumes";
 import { SerialTask } from "../model/serial-task.ts";
 import { PoolError } from "../volumes/volume-pools.ts";
 import { Backups } from "./backups.ts";
@@ -24,6 +24,7 @@ export class VolumeKeeper {
   readonly #onReport: (report: NodeVolumeReport) => void;
   /** The version of each volume, and the time, at which its directory was last looked for. */
   readonly #inspected = new WeakMap<KeptVolume, { readonly volume: PersistentVolume; readonly atMs: number }>();
+  readonly #tidied = new WeakMap<KeptVolume, Promise<void>>();
 
   constructor(options: CopiesOptions, onReport: (report: NodeVolumeReport) => void) {
     this.#onReport = onReport;
@@ -108,6 +109,7 @@ export class VolumeKeeper {
       const home = (await localVolumes.inspect(kept.volume)) === "found" ? await pools.homeOf(path) : undefined;
       if (home?.kind === "pooled" && pools.get(dirname(path)) === undefined) await pools.open(dirname(path));
       if (home !== undefined) await pools.limit(path, kept.volume);
+      if (home !== undefined) await this.#tidyOnce(kept, home);
       if (home?.work !== kept.home?.work) {
         const signal = platform.timers.timeout(stepTimeoutMs);
         const points = home?.kind === "pooled" ? await timesIn(platform, join(home.work, "points"), signal) : [];
@@ -119,6 +121,18 @@ export class VolumeKeeper {
       if (error instanceof PoolError) kept.note("poolUnavailable", error.message);
       throw error;
     }
+  }
+
+  /** All work on a volume's directory waits for `#locate`, so whatever is found here is of an earlier kubelet. */
+  #tidyOnce(kept: KeptVolume, home: Home): Promise<void> {
+    const { platform, logger } = this.context;
+    const tidied =
+      this.#tidied.get(kept) ??
+      removeLeftovers(platform, home, platform.timers.timeout(60 * stepTimeoutMs)).catch((error: unknown) =>
+        logger.warn({ volume: kept.name, error: messageOf(error) }, "failed to remove a volume's unfinished copies"),
+      );
+    this.#tidied.set(kept, tidied);
+    return tidied;
   }
 
   #forget(kept: KeptVolume): void {

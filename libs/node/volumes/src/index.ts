@@ -2,7 +2,16 @@ export { capture, type Capture } from "./points/capture.ts";
 export { whilePaused } from "./points/pause.ts";
 export { archivePoint, compareTrees, pointFolder } from "./points/reading.ts";
 export { expiredPoints } from "./points/retention.ts";
-export { createData, discard, plainHome, pooledHome, publish, timesIn, type Home } from "./pool/home.ts";
+export {
+  createData,
+  discard,
+  plainHome,
+  pooledHome,
+  publish,
+  removeLeftovers,
+  timesIn,
+  type Home,
+} from "./pool/home.ts";
 export { Pool } from "./pool/pool.ts";
 export { inodesMaxOf } from "./pool/quotas.ts";
 export { shortageOf, spareBytesOf, type Shortage } from "./pool/space-plan.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import t from "tap";
 import { systemPlatform as platform, type Platform } from "@triarch/platform";
-import { compareTrees, plainHome, pooledHome, Staging, Switcher, type Home } from "../src/index.ts";
+import { compareTrees, plainHome, pooledHome, removeLeftovers, Staging, Switcher, type Home } from "../src/index.ts";
 import { digHoles } from "../src/restic/holes.ts";
 import { describeTree, isolate, sh, signal, TestPool } from "./support/test-pool.ts";
 
@@ -148,6 +148,7 @@ t.test(
         await t.rejects(new Switcher(failing, home, signal).replace({ id: "r", path, atMs: 1 }), /power is cut/);
         sh('xfs_io -x -c shutdown "$1"', disk.pool.folder);
         await disk.remount();
+        await removeLeftovers(platform, home, signal);
         const switcher = new Switcher(platform, home, signal);
         const step = await switcher.unfinished();
         t.equal(step === undefined, allowed === 0, "pods are kept away from the first change on");
@@ -187,3 +188,15 @@ t.test(
     }
   },
 );
+
+t.test("what killed work has left is removed, and the whole copies stay", { skip }, async (t) => {
+  const { homes, source } = await volumesOf(await TestPool.create(t));
+  for (const home of homes) {
+    await removeLeftovers(platform, home, signal);
+    await stage(home, source);
+    sh('cd "$1"; mkdir -p {capture,verify,.removing-staged,{points,replaced}/{1,.removing-2}}/data', home.work);
+    await removeLeftovers(platform, home, signal);
+    const left = sh('cd "$1"; find . -mindepth 1 -maxdepth 2 ! -path "./data*" | sort | xargs', home.work);
+    t.same([left, read(home, "a/b/f")], ["./points ./points/1 ./replaced ./replaced/1", "new"], home.kind);
+  }
+});

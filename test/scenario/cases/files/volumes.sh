@@ -83,11 +83,12 @@ check-live() {
   has-writes counter "$acknowledged"
 }
 
-# is-idle: the interrupted command and its restore have ended, and the pods run. It may be repeated.
+# is-idle: the interrupted command and its restore have ended and left nothing, and the pods run. It may be repeated.
 is-idle() {
   flock -n command.lock true || violation "the command still runs: $(<command.log)"
   [ "$(counter-listing '.claims[0] | [.nodeState, .restore]')" = '["ready",null]' ] || violation "$(triarch volume list)"
   none-paused
+  for folder in capture staged; do [ ! -e counter/../$folder/data ] || violation "$folder holds unfinished files"; done
   goes-on counter
   goes-on bystander
 }

@@ -7,7 +7,7 @@
 //
 // `work` is private to root. It has points/TIME/, capture/, staged/, verify/, replaced/TIME/, restic/ and the record `restored`.
 import { basename, dirname, join } from "node:path";
-import { pooledLinkOf } from "@triarch/apimachinery";
+import { pooledLinkOf, switchMarkOf } from "@triarch/apimachinery";
 import { confinedNames } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { runProgram, script } from "../programs/program.ts";
@@ -50,6 +50,22 @@ export async function discard(platform: Platform, folder: string, signal: AbortS
     script(text, folder, join(dirname(folder), `.removing-${basename(folder).slice(-200)}`)),
   );
   await runProgram(platform, command, { signal, purpose: `remove ${folder}` });
+}
+
+/**
+ * Removes what work that was killed has left, which can be as large as the volume. No work on the volume may be in flight.
+ * A switch that has begun still needs its staged files.
+ */
+export async function removeLeftovers(
+  platform: Platform,
+  { root, path, work }: Home,
+  signal: AbortSignal,
+): Promise<void> {
+  const text = `
+    rm -rf --one-file-system -- "$1"/{capture,verify} "$1"/{.,points,replaced}/.removing-*
+    [ -e "$2" ] || rm -rf --one-file-system -- "$1/staged"`;
+  const command = inBackground(script(text, work, switchMarkOf(root, basename(path))));
+  await runProgram(platform, command, { signal, purpose: `tidy ${work}` });
 }
 
 /** Makes a volume whose files are whole visible to its pods, in one step. A link that leads nowhere is replaced. */
