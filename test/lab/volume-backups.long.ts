@@ -78,7 +78,9 @@ async function install(_t: Test, { servers, installGuide: guide, recipe, endpoin
 }
 
 async function checkProbes(t: Test, shop: Shop): Promise<void> {
-  t.notMatch(await shop.kubectl("get", "events"), /liveness/i, "no liveness probe has failed");
+  const events = await shop.kubectl("get", "events");
+  t.notMatch(events, /liveness/i, "no liveness probe has failed");
+  t.notMatch(events, /BackOff/, "no container counts as crashed");
 }
 
 async function save(t: Test, { servers: [s1], recipe: { reader } }: Site): Promise<void> {

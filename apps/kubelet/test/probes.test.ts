@@ -22,7 +22,7 @@ function target(container: Partial<Container> = {}, error = new Error("engine is
 function probed(
   container: Partial<Container>,
   result: () => CheckResult,
-  { ageMs = 0, reported = false, pausedUntilMs = -1 } = {},
+  { ageMs = 0, reported = false, pausedUntilMs = -1, withdrawnUntilMs = 0 } = {},
 ) {
   const time = new FakeClock();
   const seconds: number[] = [];
@@ -32,6 +32,7 @@ function probed(
     timers: time,
     check,
     hasPausedSince: (sinceMs) => sinceMs <= pausedUntilMs,
+    isWithdrawn: () => time.monotonicMs() < withdrawnUntilMs,
     changed: () => undefined,
     failed: () => undefined,
   });
@@ -64,6 +65,16 @@ t.test("a probe that fails during a pause is repeated, and not counted", async (
   t.equal(outcome().failed, undefined);
   await time.pass(300);
   t.match(outcome().failed, /failed liveness probe/);
+});
+
+t.test("while a restore stops a container, only its readiness counts", async (t) => {
+  const probe = { periodSeconds: 1, failureThreshold: 1 };
+  const container = { livenessProbe: probe, readinessProbe: probe };
+  const { time, outcome } = probed(container, () => failure, { reported: true, withdrawnUntilMs: 5_000 });
+  await time.pass(4_500);
+  t.strictSame(outcome(), { started: true, ready: false });
+  await time.pass(1_000);
+  t.match(outcome().failed, /failed liveness probe/, "the probe goes on if the restore is cancelled");
 });
 
 t.test("a restarted kubelet keeps readiness, and counts the delay from the container's start", async (t) => {

@@ -96,6 +96,7 @@ export class PodWorker {
       timers,
       disks: context.disks,
       hasPausedSince: (sinceMs) => context.pauses.hasPausedSince(uidOf(this.#pod), sinceMs),
+      isWithdrawn: () => this.#isWithdrawn(),
       changed: () => this.#syncs.request(),
       failed: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "Unhealthy", message),
       warned: ({ name }, message) => eventsOf(context, this.#pod, name)("Warning", "ProbeWarning", message),
@@ -284,7 +285,7 @@ export class PodWorker {
     const { waits } = this.#runner;
     this.#refresher.update(pod);
     const probe = (id: string) => this.#probes.outcome(id);
-    const isWithdrawn = this.#resources.volumes?.isWithdrawn();
+    const isWithdrawn = this.#isWithdrawn();
     const plan = planPod(pod, { ...view, probe, isWithdrawn, waitUntilMs: (name) => waits.untilMs(name) });
     const deadlineMs = startedAtMs(this.pod, clock.nowMs()) + (pod.spec?.activeDeadlineSeconds ?? Infinity) * 1000;
     // Without word from the API the pod may have moved to another node, so it gets no new sandbox.
@@ -338,7 +339,8 @@ export class PodWorker {
     const { waits, resizeError } = this.#runner;
     const state = this.#state;
     const { recursiveReadOnly } = await runtime.features();
-    if (state.kind === "running") {
+    // A container that a restore has stopped has not crashed.
+    if (state.kind === "running" && !this.#isWithdrawn()) {
       waits.noteExits(pod, containers, (name, text) => eventsOf(this.#context, pod, name)("Warning", "BackOff", text));
     }
     this.#probes.sync(probeTargets(this.#context, view));
@@ -373,6 +375,10 @@ export class PodWorker {
     await this.#saveCheckpoint?.(this.#resources.checkpoint(this.pod));
     const isDeleted = state.kind === "terminated" && pod.metadata?.deletionTimestamp !== undefined;
     if (!this.#isGone) reporter.report(this.#pod, status, isDeleted);
+  }
+
+  #isWithdrawn(): boolean {
+    return this.#resources.volumes?.isWithdrawn() === true;
   }
 
   #retryNow(): void {

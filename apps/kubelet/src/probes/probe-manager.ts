@@ -23,6 +23,8 @@ export interface ProbeManagerOptions {
   readonly disks?: Pick<DiskWatch, "hasStalledSince"> | undefined;
   /** Whether the pod was paused at any moment since this monotonic time. */
   readonly hasPausedSince?: (sinceMs: number) => boolean;
+  /** Whether a restore is stopping the pod's containers. Only readiness counts then, as in a terminating pod. */
+  readonly isWithdrawn?: () => boolean;
   /** An outcome changed. */
   readonly changed: () => void;
   /** For the Unhealthy event. */
@@ -140,7 +142,10 @@ export class ProbeManager {
     const { target, stop } = probes;
     const startedMs = clock.monotonicMs();
     const nextAtMs = startedMs + (run.probe.periodSeconds || 10) * 1000;
-    const checked = await check(run.probe, target, stop.signal);
+    const isMoot = (): boolean => run.kind !== "Readiness" && this.#options.isWithdrawn?.() === true;
+    const checked = isMoot() ? undefined : await check(run.probe, target, stop.signal);
+    if (checked === undefined || (isMoot() && !stop.signal.aborted))
+      return this.#schedule(probes, run, nextAtMs - clock.monotonicMs());
     if (!checked.ok && !stop.signal.aborted && this.#options.hasPausedSince?.(startedMs) === true)
       return this.#schedule(probes, run, afterPauseMs);
     const seconds = (clock.monotonicMs() - startedMs) / 1000;
