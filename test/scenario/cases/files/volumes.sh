@@ -22,6 +22,12 @@ goes-on() {
   violation "$1 does not run"
 }
 
+freezer-of() {
+  local uid
+  uid=$(field pods '.items[0].metadata.uid' -l "app=$1" --field-selector=status.phase=Running)
+  echo "$(find /sys/fs/cgroup -type d -name "*pod${uid//-/_}.slice")/cgroup.freeze"
+}
+
 none-paused() { ! grep -rx 1 --include=cgroup.freeze /sys/fs/cgroup || violation "a pod is paused"; }
 
 # has-writes FOLDER COUNT
@@ -107,10 +113,8 @@ keeps-promise() {
 
 # hold-at PHASE starts a backup or a restore, and suspends the kubelet in that phase, so that the next accident meets it.
 hold-at() {
-  local kubelet work freezer uid timer
-  kubelet=$(kubelet-pid) work=$(dirname "$(realpath counter)")
-  uid=$(field pods '.items[0].metadata.uid' -l app=counter --field-selector=status.phase=Running)
-  freezer=$(find /sys/fs/cgroup -type d -name "*pod${uid//-/_}.slice")/cgroup.freeze
+  local kubelet work freezer timer
+  kubelet=$(kubelet-pid) work=$(dirname "$(realpath counter)") freezer=$(freezer-of counter)
   exec {timer}<> <(:)
   for _ in {1..5}; do
     "start-$1"
@@ -189,3 +193,39 @@ gives-way() {
   none-paused
   goes-on bystander
 }
+
+# while-thawing POD COMMAND... runs the command while no pause of that pod lasts.
+while-thawing() {
+  local freezer timer command
+  freezer=$(freezer-of "$1")
+  exec {timer}<> <(:)
+  "${@:2}" &
+  command=$!
+  busybox renice -20 -p $$
+  while kill -0 $command 2>/dev/null; do
+    echo 0 >"$freezer"
+    read -rt 0.001 -u "$timer" || true
+  done
+  wait $command
+}
+
+# A capability is an extended attribute.
+add-odd-files() (
+  cd "$1"
+  install -d -m 2750 -o 7 -g 8 folder
+  install -m 4711 -o 5 -g 6 /usr/bin/true folder/program
+  setcap cap_net_raw+p folder/program
+  ln folder/program hard
+  ln -s /etc/passwd outside
+  mkfifo pipe
+  echo x >$'new\nline'
+  truncate -s 64M sparse
+)
+
+describe() (
+  cd "$1"
+  find . -mindepth 1 -printf '%p %y %m %U:%G %n %T@ %l\n' | sort
+  find . -type f -exec sha256sum {} + | sort
+  getcap folder/program
+  stat -c '%n has %b blocks' sparse
+)
