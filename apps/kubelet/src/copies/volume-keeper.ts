@@ -9,7 +9,7 @@ import {
   type NodeVolumeReport,
   type PersistentVolume,
 } from "@triarch/apimachinery";
-import { discard, shortageOf, timesIn, VolumeError, type Shortage } from "@triarch/volumes";
+import { discard, removeLeftovers, shortageOf, timesIn, VolumeError, type Home, type Shortage } from "@triarch/volumes";
 import { SerialTask } from "../model/serial-task.ts";
 import { Handovers } from "./standby/handovers.ts";
 import { Leftovers } from "./standby/leftovers.ts";
@@ -45,6 +45,7 @@ export class VolumeKeeper {
   readonly #onReport: OnReport;
   /** The version of each volume, and the time, at which its directory was last looked for. */
   readonly #inspected = new WeakMap<KeptVolume, { readonly volume: PersistentVolume; readonly atMs: number }>();
+  readonly #tidied = new WeakMap<KeptVolume, Promise<void>>();
 
   constructor(options: CopiesOptions, onReport: OnReport) {
     this.#onReport = onReport;
@@ -146,6 +147,7 @@ export class VolumeKeeper {
       const home = (await localVolumes.inspect(kept.volume)) === "found" ? await pools.homeOf(path) : undefined;
       if (home?.kind === "pooled" && pools.get(dirname(path)) === undefined) await pools.open(dirname(path));
       if (home !== undefined) await pools.limit(path, kept.volume);
+      if (home !== undefined) await this.#tidyOnce(kept, home);
       if (home?.work !== kept.home?.work) {
         const signal = platform.timers.timeout(stepTimeoutMs);
         const points = home?.kind === "pooled" ? await timesIn(platform, join(home.work, "points"), signal) : [];
@@ -157,6 +159,18 @@ export class VolumeKeeper {
       if (error instanceof PoolError) kept.note("poolUnavailable", error.message);
       throw error;
     }
+  }
+
+  /** All work on a volume's directory waits for `#locate`, so whatever is found here is of an earlier kubelet. */
+  #tidyOnce(kept: KeptVolume, home: Home): Promise<void> {
+    const { platform, logger } = this.context;
+    const tidied =
+      this.#tidied.get(kept) ??
+      removeLeftovers(platform, home, platform.timers.timeout(60 * stepTimeoutMs)).catch((error: unknown) =>
+        logger.warn({ volume: kept.name, error: messageOf(error) }, "failed to remove a volume's unfinished copies"),
+      );
+    this.#tidied.set(kept, tidied);
+    return tidied;
   }
 
   #forget(kept: KeptVolume): void {
