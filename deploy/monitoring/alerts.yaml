@@ -80,6 +80,13 @@ groups:
         annotations:
           summary: "The stored backup failed its restore drill. Run `triarch drill run point-in-time-restore`."
           runbook: docs/guides/troubleshooting.md#backups-fail
+      - alert: TriarchVolumeStandbyFailing
+        expr: max by (fault) (triarch_volume_standby_faults) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby of {{ $value }} claims is {{ $labels.fault }}. Run `triarch volume list` for the cause."
+          runbook: docs/guides/volume-moves.md#check-the-standbys
       - alert: TriarchDrillFailed
         expr: max by (drill) (triarch_drill_last_passed) == 0
         for: 1m

@@ -25,6 +25,7 @@ import { ignore } from "../toolkit/errors.ts";
 import { podTemplates } from "../toolkit/pod-templates.ts";
 import { indexValue } from "../toolkit/shared-informers.ts";
 import { claimReferenceOf, podsByClaim } from "./volume-directories.ts";
+import { withStandbyGauges } from "./volume-standby-gauges.ts";
 
 const { persistentVolumes: volumeRef } = resourceRefs;
 /** Each choice changes the best node for the next, so one key stands for all. */
@@ -123,5 +124,5 @@ export function volumeStandbyController(context: ControllerContext): Controller 
     if (claimNamesOf(object).some((name) => holdingOf(volumes.lister.get(volumeOf(name) ?? "") ?? {}))) request();
   });
   informers.get<Lease>(resourceRefs.leases).onChange(({ object }) => holderRecordOf(object) && requestIfUsed());
-  return controller;
+  return withStandbyGauges(context, controller);
 }

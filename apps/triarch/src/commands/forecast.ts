@@ -72,8 +72,8 @@ function renderLoss(loss: LossForecast): string {
 }
 
 function renderClaims(claims: readonly ClaimForecast[]): readonly string[] {
-  const { only = [], saved = [] } = Object.groupBy(claims, ({ savedCopy, lacksKey }) =>
-    savedCopy === undefined && !lacksKey ? "only" : "saved",
+  const { only = [], saved = [] } = Object.groupBy(claims, ({ standby, savedCopy, lacksKey }) =>
+    (standby ?? savedCopy) === undefined && !lacksKey ? "only" : "saved",
   );
   const rows = saved.map((claim) => [claimText(claim), filesText(claim)]);
   return [

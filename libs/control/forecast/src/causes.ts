@@ -29,6 +29,14 @@ const texts = {
     "spread them with topologySpreadConstraints or pod anti-affinity",
   ],
   localData: ["its data is on the machine", "use replicated storage, or a database that replicates itself"],
+  awaitsPromotion: [
+    "its data is on the machine, and its standby waits for the operator",
+    "after the loss, run `triarch volume promote`; with node failover, `triarch.dev/promote-within` on its claims lets that happen by itself",
+  ],
+  promotion: [
+    "it restarts from a standby, without its last writes",
+    "shorten `triarch.dev/standby`, or use a database that replicates itself",
+  ],
   noQuorum: [
     "the servers have no quorum, so no pod is replaced",
     "run three servers, in three zones; only backups survive the loss of all",

@@ -65,6 +65,8 @@ export interface VolumeDestination {
 }
 
 export interface ClusterState {
+  /** For the age of standbys. */
+  readonly nowMs: number;
   /** Absent if volumes are not saved. */
   readonly volumeDestination?: VolumeDestination | undefined;
   readonly servers: readonly Server[];

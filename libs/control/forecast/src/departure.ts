@@ -1,5 +1,5 @@
 // Whether and when a pod of a lost machine gets a successor.
-import type { Job, Node, Pod, StatefulSet } from "@triarch/apimachinery";
+import { localPathNode, type Job, type Node, type Pod, type StatefulSet } from "@triarch/apimachinery";
 import { backoffDelayMs } from "@triarch/base";
 import { claimsOf, exclusiveClaims, hasDefaultToleration, mayRunTwice, mobilityOf } from "@triarch/failover";
 import { controllerOf, nameOf, ordinalOf, planTaintEviction } from "@triarch/reconcile";
@@ -7,14 +7,15 @@ import { canRunElsewhere } from "@triarch/scheduling";
 import { cause, stuck, type Cause, type Fate, type Move } from "./causes.ts";
 import { namespaceOf, type IndexedState } from "./cluster-state.ts";
 import type { Loss } from "./loss.ts";
+import type { Takeovers } from "./standbys.ts";
 import { isServing } from "./workloads.ts";
 
 /** A Job counts a lost pod as a failure, and pauses before the next. */
 const jobBackoff = { firstMs: 10_000, maxMs: 600_000 };
 
 /** @param node the pod's, with the taints of its loss */
-export function departureOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fate {
-  const removal = removalOf(cluster, loss, pod, node);
+export function departureOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node, takeovers: Takeovers): Fate {
+  const removal = removalOf(cluster, loss, pod, node, takeovers);
   if (removal.outcome === "waits") return removal;
   const fate = { ...removal, causes: [...removal.causes, ...lostScratch(pod)] };
   if (fate.outcome !== "moves") return fate;
@@ -65,14 +66,20 @@ function inJob({ spec, status }: Job, fate: Move): Fate {
   return { ...fate, afterMs: fate.afterMs + backoffDelayMs(failures, jobBackoff) };
 }
 
-function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fate {
+function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node, takeovers: Takeovers): Fate {
   const ownerless = withoutSuccessor(cluster, pod);
   const mobility = mobilityOf(pod, cluster.volumeOf);
-  const local = mobility === "local" ? [cause("localData")] : [];
+  const standbys = claimsOf(pod)
+    .flatMap((claim) => cluster.volumeOf(claim) ?? [])
+    .filter((volume) => localPathNode(volume) !== undefined)
+    .map((volume) => takeovers.get(nameOf(volume))?.standby);
+  const isLocal = mobility === "local" || standbys.some((standby) => standby?.isAutomatic !== true);
+  const hasStandbys = standbys.length > 0 && !standbys.includes(undefined);
+  const local = isLocal ? [cause(hasStandbys ? "awaitsPromotion" : "localData")] : [];
   if (ownerless !== undefined) return { ...ownerless, causes: [...ownerless.causes, ...local] };
-  if (mobility === "local")
+  if (isLocal)
     return { outcome: "waits", causes: [...local, ...(loss.keepsQuorum ? leftData(cluster, pod, node) : [])] };
-  if (isTied(cluster, pod, node)) return stuck("waits", "pinned");
+  if (isTied(cluster, pod, node, takeovers)) return stuck("waits", "pinned");
   if (!loss.keepsQuorum) return stuck("waits", "noQuorum", silentServers(cluster));
   const eviction = planTaintEviction(pod, node, 0, 0);
   if (eviction.kind === "stay") return stuck("waits", "toleration");
@@ -85,7 +92,10 @@ function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node): Fat
   const isEarly = nodeFailoverMs !== undefined && isDefault;
   const toleratedMs = eviction.kind === "wait" && !isEarly ? eviction.forMs : 0;
   const afterMs = Math.max(taintedMs + toleratedMs, isEarly ? loss.takeoverMs + nodeFailoverMs : 0);
-  const causes = toleratedMs === 0 ? [] : [cause(isDefault ? "noFailover" : "toleration")];
+  const causes = [
+    ...(toleratedMs === 0 ? [] : [cause(isDefault ? "noFailover" : "toleration")]),
+    ...(hasStandbys ? [cause("promotion")] : []),
+  ];
   if (mobility === "fenced" && nodeFailoverMs !== undefined) {
     const proof = loss.proofAfterMs(nameOf(node));
     if (typeof proof === "string") return stuck("waits", "noProof", proof);
@@ -107,8 +117,10 @@ export function withoutSuccessor(cluster: IndexedState, pod: Pod): Fate | undefi
   return (owner.spec?.template?.spec?.nodeName ?? "") === "" ? undefined : stuck("waits", "pinned");
 }
 
-function isTied(cluster: IndexedState, pod: Pod, node: Node): boolean {
-  const volumes = claimsOf(pod).flatMap((claim) => cluster.volumeOf(claim) ?? []);
+function isTied(cluster: IndexedState, pod: Pod, node: Node, promoted?: Takeovers): boolean {
+  const volumes = claimsOf(pod)
+    .flatMap((claim) => cluster.volumeOf(claim) ?? [])
+    .filter((volume) => promoted?.has(nameOf(volume)) !== true);
   const template = cluster.ownerOf(pod)?.spec?.template?.spec;
   return !canRunElsewhere(pod, { node, allNodes: () => cluster.state.nodes, volumes, template });
 }

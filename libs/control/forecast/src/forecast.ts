@@ -12,6 +12,7 @@ import { Placer, type Fates } from "./placement.ts";
 import { afterQuotas } from "./quotas.ts";
 import { idText, type Forecast, type LossForecast, type WorkloadForecast } from "./report.ts";
 import { backendsOf } from "./services.ts";
+import { Standbys, type Takeovers } from "./standbys.ts";
 import { afterFileServers, afterLossOf, fileServers, localClaims, opaqueDrivers } from "./storage.ts";
 import { afterAdmission, podWebhooks } from "./webhooks.ts";
 import { workloadOf } from "./workloads.ts";
@@ -27,6 +28,7 @@ export function forecast(
 ): Forecast {
   const cluster = new IndexedState(state);
   const placer = new Placer(cluster);
+  const standbys = new Standbys(cluster);
   const webhooks = podWebhooks(cluster);
   const servers = fileServers(cluster);
   const isShown = (item: { readonly namespace: string }): boolean => item.namespace === (namespace ?? item.namespace);
@@ -35,8 +37,9 @@ export function forecast(
   const claims = localClaims(cluster).filter(({ claim }) => isShown(claim));
   const losses = lossesOf(state).map((named): LossForecast => {
     const loss = new Loss(state, named.machines);
+    const takeovers = standbys.after(loss);
     const trials = placer
-      .place(loss, afterQuotas(cluster, departures(cluster, loss)))
+      .place(loss, afterQuotas(cluster, departures(cluster, loss, takeovers)), takeovers)
       .map((fates) => afterFileServers(afterAdmission(fates, webhooks, state.distanceMs ?? 0), loss, servers));
     const worst = new Map<Workload, WorkloadForecast>();
     for (const workload of workloads) {
@@ -52,7 +55,10 @@ export function forecast(
         .sort((left, right) => byOutcome(right, left)),
       claims: claims
         .filter(({ nodes }) => nodes.some((node) => loss.machines.has(node)))
-        .map(({ claim }) => afterLossOf(state, loss.machines, claim)),
+        .map(({ claim, volume }) => {
+          const standby = takeovers.get(volume)?.standby;
+          return { ...afterLossOf(state, loss.machines, claim), ...(standby && { standby }) };
+        }),
     };
   });
   const shown = workloads.filter(({ id }) => isShown(id));
@@ -111,14 +117,14 @@ function lossesOf({ servers, nodes }: ClusterState): readonly LossName[] {
   ];
 }
 
-function departures(cluster: IndexedState, loss: Loss): Fates {
+function departures(cluster: IndexedState, loss: Loss, takeovers: Takeovers): Fates {
   const fates: Fates = new Map();
   const isFenced = (pod: Pod): boolean => isFencedInPlace(pod) || mobilityOf(pod, cluster.volumeOf) === "fenced";
   for (const name of cluster.state.nodes.map(nameOf)) {
     const lost = loss.nodes.get(name);
     if (lost === undefined && !loss.stopsFencedPods(name)) continue;
     for (const pod of cluster.podsOn(name).filter((candidate) => !isBeingDeleted(candidate))) {
-      if (lost !== undefined) fates.set(pod, departureOf(cluster, loss, pod, lost));
+      if (lost !== undefined) fates.set(pod, departureOf(cluster, loss, pod, lost, takeovers));
       else if (isFenced(pod)) fates.set(pod, stuck("waits", "selfFenced"));
     }
   }

@@ -8,6 +8,7 @@ import { keyOf, nodeOf, type IndexedState } from "./cluster-state.ts";
 import { withoutSuccessor } from "./departure.ts";
 import { TrialDevices } from "./devices.ts";
 import type { Loss } from "./loss.ts";
+import type { Takeovers } from "./standbys.ts";
 import { missingDriver } from "./storage.ts";
 
 /** Far fewer than the scheduler has, because each pod is placed several times. */
@@ -35,19 +36,23 @@ export class Placer {
    * Pods of one priority arrive in any order, and the last may find no node, so two opposite orders are tried.
    * @returns for each, the fates with those of the preempted pods
    */
-  place(loss: Loss, departures: Fates): readonly Fates[] {
+  place(loss: Loss, departures: Fates, takeovers: Takeovers): readonly Fates[] {
     const moving = [...departures.keys()].filter((pod) => departures.get(pod)?.outcome === "moves");
     if (moving.length === 0) return [departures];
     for (const node of loss.nodes.values()) this.#cache.setNode(node);
-    const trials = [moving, moving.toReversed()].map((order) => this.#trial(loss, new Map(departures), order));
+    const trials = [moving, moving.toReversed()].map((order) =>
+      this.#trial(loss, new Map(departures), order, takeovers),
+    );
     for (const node of this.#cluster.state.nodes) if (loss.nodes.has(nameOf(node))) this.#cache.setNode(node);
     return trials;
   }
 
-  #trial(loss: Loss, fates: Fates, order: readonly Pod[]): Fates {
+  #trial(loss: Loss, fates: Fates, order: readonly Pod[], takeovers: Takeovers): Fates {
     const cache = this.#cache;
     const devices = { inventory: this.#devices.inventory, nowMs: () => 0 };
-    const planner = new Planner(cache, { ...this.#cluster.listers, devices }, seededRng(1));
+    const { listers } = this.#cluster;
+    const volume = (name: string) => takeovers.get(name)?.volume ?? listers.volume(name);
+    const planner = new Planner(cache, { ...listers, volume, devices }, seededRng(1));
     for (const [pod, fate] of fates) {
       if (fate.outcome !== "moves") continue;
       cache.removePod(keyOf(pod));

@@ -38,6 +38,16 @@ export interface ClaimForecast {
   readonly savedCopy?: { readonly ageMs: number; readonly isPoint: boolean };
   /** It has a saved copy, but the key for that would be lost with the servers. */
   readonly lacksKey?: true;
+  /** One that survives the loss. */
+  readonly standby?: StandbyForecast;
+}
+
+export interface StandbyForecast {
+  readonly node: string;
+  /** The writes that it lacks at most: its lag, or its present age if that is greater. */
+  readonly ageMs: number;
+  /** It takes over without `triarch volume promote`. */
+  readonly isAutomatic: boolean;
 }
 
 export interface Forecast {
@@ -92,7 +102,12 @@ export function claimText({ namespace, name, size }: ClaimForecast): string {
   return `${namespace}/${name} (${size})`;
 }
 
-export function filesText({ savedCopy, lacksKey }: ClaimForecast): string {
+export function filesText({ standby, savedCopy, lacksKey }: ClaimForecast): string {
+  if (standby !== undefined) {
+    const { node, ageMs, isAutomatic } = standby;
+    const age = ageMs <= 120_000 ? `${Math.ceil(ageMs / 1_000)} s` : ageText(ageMs);
+    return `back from its standby on ${node} ${isAutomatic ? "by itself" : "with `triarch volume promote`"}, without the writes of the last ${age}`;
+  }
   if (lacksKey) return "lost: only the servers have the key of its copy; run `triarch recovery-key export FILE`";
   if (savedCopy === undefined) return "lost";
   const doubt = savedCopy.isPoint ? "" : "; the copy is no point, so a database may not open from it";
@@ -122,7 +137,7 @@ export function summaryLine({ workloads, losses }: Forecast): string {
   const secondsMax = moves.flat().reduce((longest, { seconds = 0 }) => Math.max(longest, seconds), 0);
   const serving = workloads.length - lasting.length - unknown.length - moves.length;
   const claims = single.flatMap((loss) => loss.claims);
-  const agesMs = claims.flatMap(({ savedCopy }) => savedCopy?.ageMs ?? []);
+  const agesMs = claims.flatMap(({ standby, savedCopy }) => (standby ?? savedCopy)?.ageMs ?? []);
   const claimCount = claims.length - agesMs.length;
   const ageMsMax = agesMs.reduce((oldest, ageMs) => Math.max(oldest, ageMs), 0);
   const parts = [

@@ -19,6 +19,7 @@ import { backendsOf } from "./services.ts";
 
 interface LocalClaim {
   readonly claim: ClaimForecast;
+  readonly volume: string;
   readonly nodes: readonly string[];
 }
 
@@ -38,7 +39,9 @@ export function localClaims(cluster: IndexedState): readonly LocalClaim[] {
     if (claimRef === undefined || volume.status?.phase !== "Bound") return [];
     const claim = { namespace: claimRef.namespace ?? "", name: claimRef.name ?? "", size: capacity?.["storage"] ?? "" };
     const nodes = holdersOf(cluster, volume);
-    return nodes.length === 0 ? [] : { claim: { ...claim, ...savedCopyOf(cluster, volume) }, nodes };
+    return nodes.length === 0
+      ? []
+      : { claim: { ...claim, ...savedCopyOf(cluster, volume) }, volume: nameOf(volume), nodes };
   });
 }
 
@@ -62,7 +65,9 @@ function savedCopyOf({ state }: IndexedState, volume: PersistentVolume): Pick<Cl
 
 function holdersOf(cluster: IndexedState, volume: PersistentVolume): readonly string[] {
   const { claimRef = {}, nodeAffinity } = volume.spec ?? {};
-  const candidates = cluster.state.nodes.filter((node) => isOnMachine(volume, nameOf(node)));
+  const candidates = cluster.state.nodes.filter(
+    (node) => localPathNode(volume) !== undefined || isOnMachine(volume, nameOf(node)),
+  );
   if (candidates.length === 0) return serverOf(volume.spec).flatMap((address) => machinesAt(cluster, address));
   // A volume without a node affinity has its data wherever its pods run.
   if (nodeAffinity === undefined)

@@ -52,7 +52,7 @@ export type { ClaimFacts, LocalClaim } from "./volumes/claim-facts.ts";
 export { readClaimFacts } from "./volumes/read-claims.ts";
 export { backUpVolumes, type BackupOutcome } from "./volumes/backup-volumes.ts";
 export { listVolumes } from "./volumes/list-volumes.ts";
-export { renderVolumes } from "./volumes/render-volumes.ts";
+export { renderVolumes, standbyNoteOf } from "./volumes/render-volumes.ts";
 export {
   parseRestoreOptions,
   type VolumeRestoreOptions,

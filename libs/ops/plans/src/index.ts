@@ -114,16 +114,12 @@ export { idleMachines } from "./pools/scale-down.ts";
 export { isUnschedulable, machinesWanted, templateOf } from "./pools/scale-up.ts";
 export { handoverText, withHandoverRequest } from "./volumes/handover-state.ts";
 export {
-  isBehind,
   nodesByName,
   setAsideFilesOf,
   standbyLack,
-  standbyOf,
   type NodesByName,
   type SetAsideFiles,
-  type Standby,
 } from "./volumes/standby-state.ts";
-export { volumeGroups } from "./volumes/volume-groups.ts";
 export {
   concernsDrain,
   drainRequestPrefix,

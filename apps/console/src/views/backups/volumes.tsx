@@ -16,6 +16,7 @@ const columns: readonly Column<VolumeRow>[] = [
   { title: "Use", kind: "number", cell: ({ use }) => use },
   { title: "Newest point", cell: ({ pointAtMs }) => timeOrNone(pointAtMs) },
   { title: "Saved copy", cell: ({ savedAtMs }) => timeOrNone(savedAtMs) },
+  { title: "Standby", cell: ({ standby }) => standby ?? <span className="muted">none</span> },
   { title: "State", kind: "text", cell: (row) => <State row={row} /> },
 ];
 

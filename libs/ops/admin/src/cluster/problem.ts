@@ -42,7 +42,11 @@ export interface StatusProblem {
     | "volumeRestoreFailing"
     | "volumeSaveFailed"
     | "volumeCaptureFailed"
-    | "volumeCopyStale";
+    | "volumeCopyStale"
+    | "volumePromotable"
+    | "volumeStandbyMissing"
+    | "volumeStandbyBehind"
+    | "volumeSetAside";
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */
   readonly remedy?: string;

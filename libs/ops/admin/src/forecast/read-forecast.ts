@@ -149,6 +149,7 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
   const { isEtcdClosed, ...servers } = members;
   return {
     volumeDestination: hasCopies ? await readVolumeDestination(cluster, clusterObject, isEtcdClosed) : undefined,
+    nowMs: cluster.platform.clock.nowMs(),
     ...servers,
     ...failover,
     ...workloads,

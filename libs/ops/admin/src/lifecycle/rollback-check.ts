@@ -90,6 +90,7 @@ async function checkVolumes(
       obstacles.flatMap(({ fields }) => fields),
       clusters?.[0],
       version,
+      nodes,
     ),
   };
 }

@@ -1,7 +1,14 @@
 // Names the claims whose data stays on a host that was removed.
-import { savedRecordOf, type PersistentVolume, type PersistentVolumeClaim } from "@triarch/apimachinery";
+import {
+  holdingOf,
+  savedRecordOf,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+} from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { localClaims } from "@triarch/plans";
+import { claimFactsOf } from "../volumes/claim-facts.ts";
 
 const claimsNamedMax = 20;
 
@@ -20,8 +27,16 @@ export async function leftClaimsNote(client: Pick<KubeClient, "list">, name: str
     return record === undefined || !isNamed ? [] : `${claim} as of ${new Date(record.currentAtMs).toISOString()}`;
   });
   const copies = saved.length === 0 ? "" : `; \`triarch volume restore CLAIM\` brings back ${saved.join(", ")}`;
+  const nodes = volumes.items.some(holdingOf) ? (await client.list<Node>(resourceRefs.nodes)).items : [];
+  const promotable = claimFactsOf(volumes.items, nodes).flatMap((facts) =>
+    facts.kind !== "foreign" && facts.node === name && facts.promotable !== undefined ? facts.claim : [],
+  );
+  const standbys =
+    promotable.length === 0
+      ? ""
+      : `; \`triarch volume promote --from ${name}\` starts ${promotable.slice(0, claimsNamedMax).join(", ")} from standbys, without the last writes`;
   return (
-    `${name} keeps the only ${saved.length === 0 ? "" : "current "}copy of ${held.slice(0, claimsNamedMax).join(", ")}${more}; ` +
-    `their pods wait until it rejoins, or until you move the files (docs/guides/storage.md#a-volume-is-missing)${copies}`
+    `${name} keeps the only ${saved.length + promotable.length === 0 ? "" : "current "}copy of ${held.slice(0, claimsNamedMax).join(", ")}${more}; ` +
+    `their pods wait until it rejoins, or until you move the files (docs/guides/storage.md#a-volume-is-missing)${standbys}${copies}`
   );
 }

@@ -38,6 +38,7 @@ import { pressureWarnings } from "./pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "./problems.ts";
 import { longestDistanceMs, roundTripsOf, timingWarnings, type RoundTrip } from "./round-trips.ts";
 import { runbookSections } from "./runbook.ts";
+import { standbyHints } from "./standby-problems.ts";
 import { keyText, scheduleReportOf, type ScheduleReport } from "../backup-state/snapshots.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
 import { volumeCoverageOf, volumeLines, type VolumeCoverage } from "./volume-coverage.ts";
@@ -187,6 +188,7 @@ function summarize(
     volumeCoverageOf(listing, snapshots.volumes, { nowMs: facts.nowMs, isHollow: runtime === "hollow" });
   const warnings = [
     ...(volumes?.warnings ?? []).map(({ message, remedy }) => `${message}; ${remedy}`),
+    ...standbyHints(listing, facts.api?.rollout?.settled["volume-standby"], facts.nowMs),
     ...networkWarnings(facts),
     ...timingWarnings(facts.members),
     ...releaseWarnings(facts.api?.release),

@@ -16,6 +16,7 @@ import {
 import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
+import { standbyProblems } from "./standby-problems.ts";
 import { backupProblems } from "../backup-state/snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
 import { fillingProblems } from "./filling-claims.ts";
@@ -38,6 +39,7 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...fillingProblems(facts.api?.nodes ?? []),
     ...(facts.api?.holderProblems ?? []),
     ...(facts.api?.volumeProblems ?? []),
+    ...standbyProblems(facts.api?.claimListing, facts.nowMs),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),
     ...lifecycleProblems(facts),

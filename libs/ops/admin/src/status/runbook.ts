@@ -46,4 +46,8 @@ export const runbookSections: Readonly<Record<StatusProblem["code"], string>> = 
   volumeSaveFailed: `${troubleshooting}#volume-backups-fail`,
   volumeCaptureFailed: `${troubleshooting}#volume-backups-fail`,
   volumeCopyStale: `${troubleshooting}#volume-backups-fail`,
+  volumePromotable: "docs/guides/volume-moves.md#replace-the-volumes-of-a-lost-machine",
+  volumeStandbyMissing: "docs/guides/volume-moves.md#check-the-standbys",
+  volumeStandbyBehind: "docs/guides/volume-moves.md#check-the-standbys",
+  volumeSetAside: "docs/guides/volume-moves.md#if-the-machine-returns",
 };

@@ -1,6 +1,7 @@
 // Which claims have a saved copy of their files, and why the others have none. Pure.
 import type { BackupsOffReason, SavedRecord } from "@triarch/apimachinery";
 import type { VolumeBackups } from "@triarch/backups";
+import type { SetAsideFiles } from "@triarch/plans";
 import { restoreProgressText } from "@triarch/recovery";
 import { durationText } from "@triarch/reporting";
 import type { ClaimFacts, LocalClaim } from "../volumes/claim-facts.ts";
@@ -39,11 +40,22 @@ export interface VolumeCoverage {
   readonly unsaved: readonly { readonly claim: string; readonly reason: UnsavedReason; readonly driver?: string }[];
   readonly restores: readonly { readonly claim: string; readonly progress: string }[];
   readonly warnings: readonly VolumeWarning[];
+  /** Of the claims that are to have one, and absent if none is. `atMs` is absent until a standby is whole. */
+  readonly standbys?: readonly {
+    readonly claim: string;
+    readonly node?: string | undefined;
+    readonly atMs?: number | undefined;
+  }[];
+  /** The moves and promotions in flight. Absent if there is none. */
+  readonly handovers?: readonly { readonly claim: string; readonly progress: string }[];
 }
 
 export interface ClaimListing {
   readonly claims: readonly ClaimFacts[];
   readonly isComplete: boolean;
+  readonly setAside?: readonly SetAsideFiles[];
+  /** The nodes whose kubelets can keep standbys. */
+  readonly standbyNodeCount?: number;
 }
 
 /** A node captures a new volume after five minutes, and then uploads it. */
@@ -90,6 +102,10 @@ export function volumeCoverageOf(
       reason: unsavedReasonOf(facts, backups, nowMs),
       ...(facts.kind === "foreign" && { driver: facts.driver }),
     }));
+  const standbys = local.flatMap(({ claim, standby }) =>
+    standby ? { claim, node: standby.node, atMs: standby.atMs } : [],
+  );
+  const handovers = local.flatMap(({ claim, handover }) => (handover ? { claim, progress: handover } : []));
   return {
     ...backups,
     claimCount: claims.length,
@@ -102,6 +118,8 @@ export function volumeCoverageOf(
       facts.restore === undefined ? [] : { claim: facts.claim, progress: restoreText(facts) },
     ),
     warnings: [...(backups.reason === "notAgreed" && !isHollow ? [agreementWarning] : []), ...sizeWarnings(local)],
+    ...(standbys.length > 0 && { standbys }),
+    ...(handovers.length > 0 && { handovers }),
   };
 }
 
@@ -175,7 +193,20 @@ export function volumeLines(coverage: VolumeCoverage, keyText: string, nowMs: nu
   for (const { claim, progress } of restores.slice(0, claimsNamedMax)) lines.push(`restoring ${claim}: ${progress}`);
   if (restores.length > claimsNamedMax)
     lines.push(`restoring ${restores.length - claimsNamedMax} more, which \`triarch volume list\` shows`);
-  return lines;
+  return [...lines, ...standbyLines(coverage, nowMs)];
+}
+
+/** Without a chosen node for any, as on a single node, there is nothing to count. */
+function standbyLines({ standbys = [], handovers = [], claimCount }: VolumeCoverage, nowMs: number): readonly string[] {
+  const times = standbys.flatMap(({ atMs }) => atMs ?? []);
+  const lag = times.length === 0 ? "" : `; the oldest is ${durationText(nowMs - Math.min(...times))} behind`;
+  const count = `${times.length} of ${claimCount} ${claimCount === 1 ? "claim has" : "claims have"} a standby${lag}`;
+  const more = handovers.length - claimsNamedMax;
+  return [
+    ...(standbys.some(({ node }) => node !== undefined) ? [count] : []),
+    ...handovers.slice(0, claimsNamedMax).map(({ claim, progress }) => `${claim}: ${progress}`),
+    ...(more > 0 ? [`${more} more claims are moving, which \`triarch volume list\` shows`] : []),
+  ];
 }
 
 export function namesText(names: readonly string[]): string {

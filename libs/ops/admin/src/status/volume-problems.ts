@@ -3,6 +3,7 @@
 import {
   acceptEmptyCommand,
   directoryStateOf,
+  keepsStandbys,
   localPathNode,
   restoreFilesCommand,
   volumeDirectory,
@@ -10,6 +11,7 @@ import {
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import { setAsideFilesOf } from "@triarch/plans";
 import type { StatusProblem } from "../cluster/problem.ts";
 import { claimFactsOf } from "../volumes/claim-facts.ts";
 import { restoreText, type ClaimListing } from "./volume-coverage.ts";
@@ -37,7 +39,13 @@ export async function readVolumes(
     const remedy = `\`kubectl get pv -l ${missingLabel}\` lists all`;
     problems.push({ code: "volumeMissing", message: "more claims lack their data", remedy });
   }
-  return { listing: { claims: claimFactsOf(all.items, known), isComplete: !all.metadata.continue }, problems };
+  const listing = {
+    claims: claimFactsOf(all.items, known),
+    isComplete: !all.metadata.continue,
+    setAside: setAsideFilesOf(known, all.items),
+    standbyNodeCount: known.filter(keepsStandbys).length,
+  };
+  return { listing, problems };
 }
 
 function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): StatusProblem {
@@ -63,9 +71,13 @@ function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): Status
     facts?.saved === undefined
       ? `${bringBack}, restore a copy that \`triarch volume list ${claim}\` shows or one of your own`
       : `restore its copy of ${new Date(facts.saved.currentAtMs).toISOString()} with \`${restoreFilesCommand(volume)}\`, ${bringBack}`;
+  const promote =
+    facts?.promotable === undefined
+      ? ""
+      : `start it from its standby of ${new Date(facts.promotable.atMs).toISOString()} with \`triarch volume promote ${claim}\`, `;
   return {
     code: "volumeMissing",
     message: message + failure,
-    remedy: `${recover}, or give up the data with \`${acceptEmptyCommand(volume, part)}\``,
+    remedy: `${promote}${recover}, or give up the data with \`${acceptEmptyCommand(volume, part)}\``,
   };
 }

@@ -20,8 +20,8 @@ import {
   type SavedRecord,
   type VolumeReport,
 } from "@triarch/apimachinery";
-import { handoverText, nodesByName, standbyOf, type NodesByName, type Standby } from "@triarch/plans";
-import { promotionOf, type Candidate } from "@triarch/reconcile";
+import { handoverText, nodesByName, type NodesByName } from "@triarch/plans";
+import { promotionOf, standbyOf, type Candidate, type Standby } from "@triarch/reconcile";
 
 interface CommonFacts {
   /** `NAMESPACE/NAME` */

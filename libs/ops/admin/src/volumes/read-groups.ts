@@ -1,8 +1,8 @@
 // Reads the volumes that a move or a promotion takes along.
 import { localPathNode, type Node, type PersistentVolume, type Pod } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
-import { nodesByName, volumeGroups, type NodesByName } from "@triarch/plans";
-import { nameOf, type Group } from "@triarch/reconcile";
+import { nodesByName, type NodesByName } from "@triarch/plans";
+import { nameOf, volumeGroups, type Group } from "@triarch/reconcile";
 import { findClaim, parseClaimName, requireLocalVolume } from "./claim-lookup.ts";
 
 export interface Groups {

@@ -56,6 +56,8 @@ export interface VolumeRow {
   /** Until when the newest point, and the newest copy in the current destination, equalled the volume. */
   readonly pointAtMs: number | undefined;
   readonly savedAtMs: number | undefined;
+  /** Such as `w2, 12s behind`. Undefined without a whole one. */
+  readonly standby: string | undefined;
   readonly restore: { readonly text: string; readonly doneBytes: number; readonly totalBytes: number } | undefined;
   readonly notes: readonly string[];
 }

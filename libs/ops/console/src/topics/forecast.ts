@@ -50,11 +50,11 @@ function cellOf(workload: WorkloadForecast): ForecastCell {
 }
 
 function claimRowOf(loss: string, claim: ClaimForecast): ClaimLossRow {
-  const lesser = claim.savedCopy?.isPoint === true ? "good" : "warning";
+  const lesser = claim.standby !== undefined || claim.savedCopy?.isPoint === true ? "good" : "warning";
   return {
     loss,
     claim: claimText(claim),
     files: filesText(claim),
-    tone: claim.savedCopy === undefined ? "bad" : lesser,
+    tone: (claim.standby ?? claim.savedCopy) === undefined ? "bad" : lesser,
   };
 }

@@ -63,7 +63,7 @@ export const topics: TopicTable = {
     open:
       (params, { cluster }) =>
       async () =>
-        volumeRowsOf(await cluster.claims(), (await cluster.facts()).volumeLocation, params),
+        volumeRowsOf(await cluster.claims(), (await cluster.facts()).volumeLocation, params, Date.now()),
   },
   ...workloadTopics,
   ...drillTopics,

@@ -7,9 +7,9 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
 } from "@triarch/apimachinery";
-import { claimKeyOf } from "@triarch/reconcile";
+import { claimKeyOf, standbyOf } from "@triarch/reconcile";
 import { onlyCopiesOn } from "../volumes/only-copies.ts";
-import { standbyOf, type NodesByName } from "../volumes/standby-state.ts";
+import type { NodesByName } from "../volumes/standby-state.ts";
 import { localClaims } from "./local-claims.ts";
 
 export interface MachineClaims {

@@ -14,11 +14,20 @@ import {
   type PersistentVolume,
   type Pod,
 } from "@triarch/apimachinery";
-import { claimKeyOf, claimNamesOf, hasEnded, isBeingDeleted, nameOf, type Group } from "@triarch/reconcile";
+import {
+  claimKeyOf,
+  claimNamesOf,
+  hasEnded,
+  isBeingDeleted,
+  nameOf,
+  standbyOf,
+  volumeGroups,
+  type Group,
+  type VolumeUsers,
+} from "@triarch/reconcile";
 import { handoverText } from "./handover-state.ts";
 import { onlyCopiesOn, onlyCopyRemedy } from "./only-copies.ts";
-import { standbyLack, standbyOf, type NodesByName } from "./standby-state.ts";
-import { volumeGroups, type VolumeUsers } from "./volume-groups.ts";
+import { standbyLack, type NodesByName } from "./standby-state.ts";
 
 export interface DrainOptions {
   /** The machine leaves for good, so the volumes that no pod uses move too, and none may stay. */

@@ -1,35 +1,9 @@
-// The state of a volume's standby, and the files that nodes have set aside, from stored objects alone.
-import {
-  copyReportOf,
-  copyReportsOf,
-  holdingOf,
-  isReady,
-  type Node,
-  type Obstacle,
-  type PersistentVolume,
-} from "@triarch/apimachinery";
-import { claimKeyOf, nameOf, wholeCopyOn } from "@triarch/reconcile";
+// Describes the standbys of volumes, and finds the files that nodes have set aside.
+import { copyReportsOf, type Node, type PersistentVolume } from "@triarch/apimachinery";
+import { claimKeyOf, isBehind, nameOf, type Standby } from "@triarch/reconcile";
 import { bytesText, durationText } from "@triarch/reporting";
 
 export type NodesByName = ReadonlyMap<string, Node>;
-
-/** Also a part of `-o json`, so fields are only added. */
-export interface Standby {
-  /** How far it may be behind. */
-  readonly lagMs: number;
-  readonly promoteWithinMs?: number | undefined;
-  /** Absent while none is chosen. */
-  readonly node?: string | undefined;
-  readonly isNodeReady: boolean;
-  readonly chosenAtMs?: number | undefined;
-  /** The volume was equal to it at this time. Absent until it is a whole copy of the volume's present history. */
-  readonly atMs?: number | undefined;
-  /** Why the last update has failed, or takes too long. */
-  readonly problem?: string | undefined;
-  readonly doneBytes?: number | undefined;
-  readonly totalBytes?: number | undefined;
-  readonly obstacle?: Obstacle | undefined;
-}
 
 /** Files that no other copy has. Also a part of `-o json`. */
 export interface SetAsideFiles {
@@ -42,31 +16,6 @@ export interface SetAsideFiles {
 
 export function nodesByName(nodes: readonly Node[]): NodesByName {
   return new Map(nodes.map((node) => [nameOf(node), node]));
-}
-
-/** @returns undefined if the volume is to have none */
-export function standbyOf(volume: PersistentVolume, nodes: NodesByName): Standby | undefined {
-  const { lagMs, promoteWithinMs, standby, chosenAtMs, obstacle, lineage } = holdingOf(volume) ?? {};
-  if (lagMs === undefined) return undefined;
-  const node = nodes.get(standby ?? "");
-  const [whole, report] = [wholeCopyOn(node, volume), copyReportOf(node, volume)];
-  return {
-    lagMs,
-    promoteWithinMs,
-    node: standby,
-    isNodeReady: node !== undefined && isReady(node),
-    chosenAtMs,
-    atMs: whole?.lineage === lineage ? whole?.atMs : undefined,
-    problem: report?.problem,
-    doneBytes: report?.doneBytes,
-    totalBytes: report?.totalBytes,
-    obstacle,
-  };
-}
-
-/** One update may be late. */
-export function isBehind({ atMs, lagMs }: Standby, nowMs: number): boolean {
-  return atMs !== undefined && nowMs - atMs > 2 * lagMs;
 }
 
 /** @returns why the volume has no whole and current standby, as a clause, or undefined if it has one */

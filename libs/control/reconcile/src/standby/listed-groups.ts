@@ -1,6 +1,9 @@
-// The local-path volumes that move together, from listed objects. The controller manager forms the same groups.
+// The local-path volumes that move together, for callers that have lists of objects and no informers.
 import { claimNameOf, localPathNode, type PersistentVolume, type Pod } from "@triarch/apimachinery";
-import { claimKeyOf, claimNamesOf, groupsOf, nameOf, type Group, type HoldingFacts } from "@triarch/reconcile";
+import { claimNamesOf } from "../storage-protection.ts";
+import { claimKeyOf } from "../volume-fit.ts";
+import { nameOf } from "../workload.ts";
+import { groupsOf, type Group, type HoldingFacts } from "./holding-facts.ts";
 
 export interface VolumeUsers {
   readonly volumes: readonly PersistentVolume[];
