@@ -2,7 +2,7 @@
 import { readForecast } from "@triarch/admin";
 import type { Pod } from "@triarch/apimachinery";
 import { resourceRefs } from "@triarch/client";
-import { HindsightCheck } from "@triarch/forecast";
+import { HindsightCheck, type ClaimForecast } from "@triarch/forecast";
 import type { DrillCheck } from "./report.ts";
 import type { Drill } from "./scenario.ts";
 
@@ -11,6 +11,7 @@ const intervalMs = 2_000;
 const checksMax = 50;
 
 export interface ForecastWatch {
+  readonly claims: readonly ClaimForecast[];
   /** Observes until `work` has ended and no forecast is open, but not beyond `untilMs`. */
   during(
     work: Promise<void>,
@@ -38,6 +39,7 @@ export async function watchForecast(
     );
   };
   return {
+    claims: loss.claims,
     async during(work, { atMs, untilMs }) {
       let isWorking = true;
       void Promise.allSettled([work]).then(() => (isWorking = false));

@@ -77,7 +77,7 @@ export interface DrillReport extends Figures {
   readonly faults: readonly FaultSpan[];
   readonly intervals: readonly Interval[];
   readonly acknowledgedAtMs: readonly number[];
-  /** Only for `machine-loss`: for how long each workload was affected. */
+  /** Only for `machine-loss` and `volume-loss`: for how long each workload was affected. */
   readonly outages?: readonly FaultSpan[];
   /** Only for `point-in-time-restore`, if it lacked the recovery key or did not reach a volume: what a pass does not prove, and why. */
   readonly unproven?: string;

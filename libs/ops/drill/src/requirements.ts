@@ -1,12 +1,13 @@
 // What a scenario needs of the cluster and its machines, and what to do about what is missing.
 import { readClusterObject } from "@triarch/admin";
-import { isReady, type Node } from "@triarch/apimachinery";
+import { isReady, keepsStandbys, type Node } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { nodeFailoverMs } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/plans";
 import type { MachineState } from "@triarch/supervisor";
 import type { Machines } from "./machines.ts";
 import type { Requirement } from "./scenario.ts";
+import { disposableClass } from "./volume-writer.ts";
 import { replaceableAgents } from "./worker-replace.ts";
 import { readZones } from "./zone-loss.ts";
 
@@ -51,6 +52,14 @@ async function whatIsMissing(
       const settings = (await readClusterObject(client))?.status?.rollout?.settled ?? {};
       return nodeFailoverMs(settings) === undefined
         ? "node failover; run `triarch config set node-failover 10s`"
+        : undefined;
+    }
+    case "standbys": {
+      const { items } = await client.list<Node>(resourceRefs.nodes);
+      if (items.filter(isReady).filter(keepsStandbys).length < 2)
+        return "two ready nodes of this release that are not hollow";
+      return (await disposableClass(client)) === undefined
+        ? "a local-path StorageClass that deletes its volumes"
         : undefined;
     }
     case "node pool":

@@ -17,7 +17,15 @@ export interface Target {
 }
 
 export type Requirement =
-  "three servers" | "two nodes" | "iptables" | "zones" | "node pool" | "node failover" | "strace" | "faketime";
+  | "three servers"
+  | "two nodes"
+  | "iptables"
+  | "zones"
+  | "node pool"
+  | "node failover"
+  | "standbys"
+  | "strace"
+  | "faketime";
 
 export interface Scenario {
   readonly name: string;

@@ -9,6 +9,7 @@ import { apiTraffic, peerTraffic } from "./network-faults.ts";
 import { overload } from "./overload/overload.ts";
 import type { Drill, ElectedComponent, Scenario, Target } from "./scenario.ts";
 import { serverLoss } from "./server-loss.ts";
+import { volumeLoss } from "./volume-loss.ts";
 import { workerReplace } from "./worker-replace.ts";
 import { zoneLoss } from "./zone-loss.ts";
 
@@ -124,6 +125,7 @@ export const scenarios: readonly Scenario[] = [
   },
   workerReplace,
   machineLoss,
+  volumeLoss,
   {
     name: "control-plane-outage",
     description: "kill all API servers; pods and Services must keep working",
