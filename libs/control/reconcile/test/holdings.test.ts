@@ -60,7 +60,10 @@ class World {
 
   constructor() {
     for (const name of ["data", "log"]) {
-      const annotations = { [volumeAnnotations.provisionedBy]: localPath.provisioner, [volumeAnnotations.selectedNode]: "a" };
+      const annotations = {
+        [volumeAnnotations.provisionedBy]: localPath.provisioner,
+        [volumeAnnotations.selectedNode]: "a",
+      };
       this.volumes.set(name, {
         metadata: { name, uid: name, annotations },
         spec: { claimRef: { namespace: "n", name }, local: { path: `/${name}` } },
@@ -88,9 +91,16 @@ class World {
     const owner = { apiVersion: "apps/v1", kind: "StatefulSet", name: "db", uid: "db", controller: true };
     const volumes = [...this.volumes.keys()].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
     const pod: Pod = {
-      metadata: { namespace: "n", name: "db-0", ownerReferences: [owner], ...(isDeleted && { deletionTimestamp: "x" }) },
+      metadata: {
+        namespace: "n",
+        name: "db-0",
+        ownerReferences: [owner],
+        ...(isDeleted && { deletionTimestamp: "x" }),
+      },
       spec: { containers: [], volumes, ...(node && { nodeName: node }), ...this.podSpec },
-      status: { conditions: isEvicted ? [{ type: "DisruptionTarget", status: "True", reason: "EvictionByEvictionAPI" }] : [] },
+      status: {
+        conditions: isEvicted ? [{ type: "DisruptionTarget", status: "True", reason: "EvictionByEvictionAPI" }] : [],
+      },
     };
     const nodeOf = ([name, machine]: [string, Machine]): [string, Node] => [
       name,
@@ -99,7 +109,9 @@ class World {
         spec: { unschedulable: machine.isCordoned },
         status: {
           allocatable: { pods: "9", cpu: machine.cpu },
-          conditions: [{ type: "Ready", status: machine.isReady ? "True" : "Unknown", lastTransitionTime: "2001-09-09T01:46:40Z" }],
+          conditions: [
+            { type: "Ready", status: machine.isReady ? "True" : "Unknown", lastTransitionTime: "2001-09-09T01:46:40Z" },
+          ],
         },
       },
     ];
@@ -132,18 +144,26 @@ class World {
 
   request(kind: string, to?: string): void {
     const text = JSON.stringify({ id: `id-${++this.#ids}`, kind, to });
-    this.volumes.set("log", withVolumeAnnotations(this.volumes.get("log")!, { [volumeStandby.requestAnnotation]: text }));
+    this.volumes.set(
+      "log",
+      withVolumeAnnotations(this.volumes.get("log")!, { [volumeStandby.requestAnnotation]: text }),
+    );
   }
 
   /** The scheduler and the pod's kubelet. @returns the counts that a pod has started on */
   runPod(): readonly number[] | undefined {
     const all = [...this.volumes.values()];
     const isUsable = !all.some(isChangingHands) && this.machines.has(this.holders);
-    if (this.runsOn !== undefined && this.on(this.runsOn).isReady && (this.pod.node !== this.runsOn || this.pod.isDeleted))
+    if (
+      this.runsOn !== undefined &&
+      this.on(this.runsOn).isReady &&
+      (this.pod.node !== this.runsOn || this.pod.isDeleted)
+    )
       this.runsOn = undefined;
     if (this.pod.isDeleted && this.on(this.pod.node).isReady) this.pod = {};
     const holder = this.on(this.holders);
-    if (this.pod.node === undefined && isUsable && holder.isReady && !holder.isCordoned) this.pod = { node: this.holders };
+    if (this.pod.node === undefined && isUsable && holder.isReady && !holder.isCordoned)
+      this.pod = { node: this.holders };
     if (this.runsOn !== undefined || !isUsable || this.pod.node !== this.holders || !holder.isReady) return undefined;
     this.runsOn = this.holders;
     return [...this.volumes.keys()].map((name) => holder.live.get(name)?.count ?? NaN);
@@ -151,7 +171,9 @@ class World {
 
   /** Also on a node that is cut off. */
   write(): void {
-    const files = [...this.volumes.keys()].flatMap((name) => this.machines.get(this.runsOn ?? "")?.live.get(name) ?? []);
+    const files = [...this.volumes.keys()].flatMap(
+      (name) => this.machines.get(this.runsOn ?? "")?.live.get(name) ?? [],
+    );
     for (const one of files) this.acknowledged = one.count += 1;
   }
 
@@ -171,7 +193,9 @@ class World {
         else if (standby === undefined) machine.standby.set(key, { ...live, copy: firstCopy, atMs: 1 });
       } else if (!isArriving) {
         if (live !== undefined) live.generation = generation;
-        machine.marks.set(key, { stoppedFor: handover?.phase === "stopping" && this.runsOn !== name ? handover.id : undefined });
+        machine.marks.set(key, {
+          stoppedFor: handover?.phase === "stopping" && this.runsOn !== name ? handover.id : undefined,
+        });
       } else if (live?.arrivedFor !== handover.id) {
         const fits = standby?.copy === handover.copy?.id && standby !== undefined && !(failsToArrive && key === "log");
         machine.marks.set(key, fits ? { arrivedFor: handover.id } : { failedFor: handover.id, failure: "planted" });
@@ -191,17 +215,27 @@ class World {
     if (!holder?.isReady || !all.every((volume) => copyingNodesOf(volume).includes(name))) return;
     for (const [key, volume] of this.volumes) {
       const [{ handover } = { handover: undefined }, live] = [holdingOf(volume), holder.live.get(key)!];
-      const isFinal = handover !== undefined && JSON.stringify(holder.marks.get(key)).includes(`"stoppedFor":"${handover.id}"`);
+      const isFinal =
+        handover !== undefined && JSON.stringify(holder.marks.get(key)).includes(`"stoppedFor":"${handover.id}"`);
       const marks = { caughtUpFor: handover?.id, finalFor: isFinal ? handover.id : undefined };
       const copy = `copy-${live.count}`;
-      this.on(name).standby.set(key, { count: live.count, generation: live.generation, copy, atMs: this.nowMs, ...marks });
+      this.on(name).standby.set(key, {
+        count: live.count,
+        generation: live.generation,
+        copy,
+        atMs: this.nowMs,
+        ...marks,
+      });
     }
   }
 
   report(name: string): void {
     const { live, standby, marks } = this.on(name);
     const own = [...this.volumes].filter(([, volume]) => localPathNode(volume) === name);
-    const held = own.map(([key]) => [key, { uid: key, kind: "pooled", lineage: "l", generation: live.get(key)?.generation, ...marks.get(key) }]);
+    const held = own.map(([key]) => [
+      key,
+      { uid: key, kind: "pooled", lineage: "l", generation: live.get(key)?.generation, ...marks.get(key) },
+    ]);
     const copies = [...standby].map(([volume, files]) => ({ volume, kind: "standby", lineage: "l", ...files }));
     this.on(name).annotations = {
       [volumeCopies.reportAnnotation]: JSON.stringify(Object.fromEntries(held)),
@@ -234,19 +268,34 @@ t.test("the standby is where the pod could run, in another zone if there is one"
     t.equal(world.control(), 0, "it settles");
     return [standby, obstacle?.message];
   };
-  t.same(standbyIn(() => undefined), ["b", undefined]);
-  t.same(standbyIn((world) => (world.on("c").labels = { [zone]: "far" })), ["c", undefined]);
-  t.same(standbyIn((world) => (world.on("b").isCordoned = true)), ["c", undefined]);
-  t.same(standbyIn((world) => (world.lagMs = undefined)), [undefined, undefined]);
-  t.same(standbyIn((world) => ["b", "c"].map((name) => world.machines.delete(name))), [undefined, "no other node can keep volumes"]);
-  t.same(standbyIn((world) => (world.podSpec = { nodeSelector: { disk: "fast" } })), [
-    undefined,
-    "no other node can run its pods: n/db-0 does not select or tolerate b",
-  ]);
-  t.same(standbyIn((world) => (world.claimAnnotations = { log: { [volumeStandby.lagAnnotation]: " Never" } })), [
-    "b",
-    "n/log shares its pods, and has no standby",
-  ]);
+  t.same(
+    standbyIn(() => undefined),
+    ["b", undefined],
+  );
+  t.same(
+    standbyIn((world) => (world.on("c").labels = { [zone]: "far" })),
+    ["c", undefined],
+  );
+  t.same(
+    standbyIn((world) => (world.on("b").isCordoned = true)),
+    ["c", undefined],
+  );
+  t.same(
+    standbyIn((world) => (world.lagMs = undefined)),
+    [undefined, undefined],
+  );
+  t.same(
+    standbyIn((world) => ["b", "c"].map((name) => world.machines.delete(name))),
+    [undefined, "no other node can keep volumes"],
+  );
+  t.same(
+    standbyIn((world) => (world.podSpec = { nodeSelector: { disk: "fast" } })),
+    [undefined, "no other node can run its pods: n/db-0 does not select or tolerate b"],
+  );
+  t.same(
+    standbyIn((world) => (world.claimAnnotations = { log: { [volumeStandby.lagAnnotation]: " Never" } })),
+    ["b", "n/log shares its pods, and has no standby"],
+  );
 });
 
 t.test("a lost standby is made again, and the old one is discarded only after that", async (t) => {
@@ -276,7 +325,8 @@ t.test("an evicted pod's volumes follow it, unless it could not start there", as
 t.test("a promotion waits for evidence, and needs an operator unless the claims allow it", async (t) => {
   const lose = (within: string | undefined, afterMs: number) => {
     const world = new World();
-    for (const name of ["data", "log"]) world.claimAnnotations[name] = within ? { [volumeStandby.promotionAnnotation]: within } : {};
+    for (const name of ["data", "log"])
+      world.claimAnnotations[name] = within ? { [volumeStandby.promotionAnnotation]: within } : {};
     world.settle().on("a").isReady = false;
     t.equal(world.settle().holders, "a");
     world.request("promotion");
@@ -292,50 +342,76 @@ t.test("a promotion waits for evidence, and needs an operator unless the claims 
   t.equal(world.settle().runsOn, "b");
 });
 
+t.test("a volume returns to a later holder that the store has forgotten, but to no stranger", async (t) => {
+  const holdersAfterReportOf = (name: string) => {
+    const world = new World().settle();
+    const copies = [...world.volumes.keys()].map((volume) => ({ volume, kind: "former", generation: 1 }));
+    world.on(name).annotations[copyReportAnnotation] = JSON.stringify({ copies });
+    world.on("a").annotations[localPath.restoredAnnotation] = "all,data=missing,log=missing";
+    world.control();
+    return world.holders;
+  };
+  t.same([holdersAfterReportOf("b"), holdersAfterReportOf("c")], ["b", "a"]);
+});
+
 t.test("an annotation that has no effect is reported", async (t) => {
   const world = new World();
-  world.claimAnnotations = { data: { [volumeStandby.lagAnnotation]: "5s", [volumeStandby.promotionAnnotation]: "yes" } };
-  t.match(standbySettingWarnings(world.facts(), world.volumes.get("data")!), [{ message: /"5s"/ }, { message: /"yes"/ }]);
+  world.claimAnnotations = {
+    data: { [volumeStandby.lagAnnotation]: "5s", [volumeStandby.promotionAnnotation]: "yes" },
+  };
+  t.match(standbySettingWarnings(world.facts(), world.volumes.get("data")!), [
+    { message: /"5s"/ },
+    { message: /"yes"/ },
+  ]);
   t.match(world.settle().holding(), { lagMs: 60_000, promoteWithinMs: undefined });
 });
 
-t.test("whatever interrupts them, handovers keep one holder and one moment, and only a promotion loses writes", async (t) => {
-  const faults: unknown[] = [];
-  const outcomes = new Set<string>();
-  for (let seed = 1; seed <= 100; seed++) {
-    const [rng, world] = [seededRng(seed), new World().settle()];
-    const some = () => ["a", "b", "c"][rng.int(3)]!;
-    const runPod = () => {
-      const [data, log] = world.runPod() ?? [];
-      if (data === undefined) return;
-      if (data !== log || (data !== world.acknowledged && world.promotions === 0)) faults.push({ seed, data, log });
-      Object.assign(world, { acknowledged: data, promotions: 0 });
-    };
-    const accidents = [
-      () => world.request("move", some()),
-      () => world.request("promotion"),
-      () => world.pod.node !== undefined && world.evict(),
-      () => (world.on(some()).isReady = false),
-      () => world.runsOn !== undefined && !world.on(world.runsOn).isReady && (world.runsOn = undefined),
-      () => world.kubelet(some(), true),
-      ...[1, 2, 3].map(() => () => Object.assign(world.on(some()), { isReady: true, isCordoned: false })),
-    ];
-    const steps = [() => world.control(1), () => world.kubelet(some()), () => world.kubelet(some()), () => world.write(), runPod];
-    for (let step = 0; step < 300; step++) {
-      const all = rng.int(10) === 0 ? accidents : steps;
-      all[rng.int(all.length)]!();
-      world.nowMs += 1_000;
-      const { kind, state } = world.holding()?.outcome ?? {};
-      outcomes.add(`${kind} ${state}`);
+t.test(
+  "whatever interrupts them, handovers keep one holder and one moment, and only a promotion loses writes",
+  async (t) => {
+    const faults: unknown[] = [];
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= 100; seed++) {
+      const [rng, world] = [seededRng(seed), new World().settle()];
+      const some = () => ["a", "b", "c"][rng.int(3)]!;
+      const runPod = () => {
+        const [data, log] = world.runPod() ?? [];
+        if (data === undefined) return;
+        if (data !== log || (data !== world.acknowledged && world.promotions === 0)) faults.push({ seed, data, log });
+        Object.assign(world, { acknowledged: data, promotions: 0 });
+      };
+      const accidents = [
+        () => world.request("move", some()),
+        () => world.request("promotion"),
+        () => world.pod.node !== undefined && world.evict(),
+        () => (world.on(some()).isReady = false),
+        () => world.runsOn !== undefined && !world.on(world.runsOn).isReady && (world.runsOn = undefined),
+        () => world.kubelet(some(), true),
+        ...[1, 2, 3].map(() => () => Object.assign(world.on(some()), { isReady: true, isCordoned: false })),
+      ];
+      const steps = [
+        () => world.control(1),
+        () => world.kubelet(some()),
+        () => world.kubelet(some()),
+        () => world.write(),
+        runPod,
+      ];
+      for (let step = 0; step < 300; step++) {
+        const all = rng.int(10) === 0 ? accidents : steps;
+        all[rng.int(all.length)]!();
+        world.nowMs += 1_000;
+        const { kind, state } = world.holding()?.outcome ?? {};
+        outcomes.add(`${kind} ${state}`);
+      }
+      for (const machine of world.machines.values()) Object.assign(machine, { isReady: true, isCordoned: false });
+      for (let round = 0; round < 20; round++) {
+        world.control();
+        for (const name of world.machines.keys()) world.kubelet(name);
+        runPod();
+      }
+      if (world.runsOn !== world.holders || world.control() > 0) faults.push({ seed, stuck: world.holding() });
     }
-    for (const machine of world.machines.values()) Object.assign(machine, { isReady: true, isCordoned: false });
-    for (let round = 0; round < 20; round++) {
-      world.control();
-      for (const name of world.machines.keys()) world.kubelet(name);
-      runPod();
-    }
-    if (world.runsOn !== world.holders || world.control() > 0) faults.push({ seed, stuck: world.holding() });
-  }
-  t.same(faults.slice(0, 3), []);
-  t.equal(outcomes.size, 7, "each kind has ended in both ways");
-});
+    t.same(faults.slice(0, 3), []);
+    t.equal(outcomes.size, 7, "each kind has ended in both ways");
+  },
+);

@@ -98,10 +98,9 @@ export class Leftovers {
   }
 
   /** The node's folder for volumes has changed, and the new one has a whole standby. */
-  #isSuperseded({ kind, name, home }: Shelved, volume: PersistentVolume | undefined): boolean {
-    if (kind !== "standby" || volume === undefined) return false;
-    const root = this.#shelves.rootFor(volume);
-    return root !== home.root && this.#shelves.find(root, name, kind)?.record?.copy?.isPoint === true;
+  #isSuperseded({ kind, home }: Shelved, volume: PersistentVolume | undefined): boolean {
+    const current = kind === "standby" && volume !== undefined ? this.#shelves.standbyOf(volume) : undefined;
+    return current?.record?.copy?.isPoint === true && current.home.root !== home.root;
   }
 
   #carryOut(fate: Exclude<Fate, "keep">, shelved: Shelved, volume: PersistentVolume): Promise<void> {

@@ -2,6 +2,7 @@
 import { messageOf, serialQueue } from "@triarch/base";
 import { holdingOf, localPathNode, placedOn, type PersistentVolume } from "@triarch/apimachinery";
 import { Inbox, listShelf, moveShelved, removeShelved, type Place, type Shelved } from "@triarch/volumes";
+import { ConfigError } from "../../containers/config-source.ts";
 import type { CopiesContext } from "../copies-context.ts";
 
 export const stepTimeoutMs = 60_000;
@@ -37,6 +38,17 @@ export class Shelves {
   /** Where its standby belongs. @throws ConfigError */
   rootFor(volume: PersistentVolume): string {
     return this.#context.roots.rootOf(this.here(volume));
+  }
+
+  /** The one in the root where it belongs. Another could not become the volume. */
+  standbyOf(volume: PersistentVolume): Shelved | undefined {
+    try {
+      return this.find(this.rootFor(volume), volume.metadata?.name ?? "", "standby");
+    } catch (error) {
+      // Its pull reports that.
+      if (error instanceof ConfigError) return undefined;
+      throw error;
+    }
   }
 
   /** A root that fails or hangs keeps what was known of it. */

@@ -91,7 +91,10 @@ export class Standbys {
   /** One for each standby that exists or is wanted. */
   reports(): readonly CopyReport[] {
     const shelved = new Map<string, Shelved>();
-    for (const standby of this.#shelves.all()) if (this.#isInPlace(standby)) shelved.set(standby.name, standby);
+    for (const standby of this.#shelves.all().filter(({ kind }) => kind === "standby")) {
+      const volume = this.#context.persistentVolumes.lister.get(standby.name);
+      if (volume !== undefined && this.#shelves.standbyOf(volume) === standby) shelved.set(standby.name, standby);
+    }
     for (const name of this.#current.keys()) if (!shelved.has(name)) this.#current.delete(name);
     return [...new Set([...shelved.keys(), ...this.#states.keys()])].sort().map((name) => {
       const { record, pending } = shelved.get(name) ?? {};
@@ -147,9 +150,8 @@ export class Standbys {
   ): void {
     const nowMs = this.#context.platform.clock.monotonicMs();
     const lagMs = Math.min(...volumes.map((volume) => holdingOf(volume)?.lagMs ?? volumeStandby.lagDefaultMs));
-    for (const { name, record } of this.#shelves.all().filter((standby) => this.#isInPlace(standby)))
-      if (offer.volumes.some((offered) => offered.name === name))
-        this.#current.set(name, { copy: record?.copy?.id, atMs: offer.atMs });
+    for (const volume of volumes)
+      this.#current.set(nameOf(volume), { copy: this.#shelves.standbyOf(volume)?.record?.copy?.id, atMs: offer.atMs });
     const isSlow = 2 * tookMs > lagMs && offer.volumes.every(({ changes }) => changes?.isPartial !== false);
     const problem = `an update has taken ${Math.round(tookMs / 1_000)} s, because the volume changes too fast for its disks or the network`;
     for (const state of states) {
@@ -184,7 +186,7 @@ export class Standbys {
 
   #dueAtMs(volume: PersistentVolume): number {
     const { dueAtMs, pulledAtMs } = this.#stateOf(volume);
-    const standby = this.#shelves.all().find((one) => one.name === nameOf(volume) && this.#isInPlace(one));
+    const standby = this.#shelves.standbyOf(volume);
     const space = standby?.record && this.#context.pools.get(standby.home.root)?.space;
     const isCrowding = space !== undefined && shortageOf(space) === "critical" && dueAtMs !== Infinity;
     return isCrowding ? Math.min(dueAtMs, pulledAtMs + fullDiskRetryMs) : dueAtMs;
@@ -225,12 +227,6 @@ export class Standbys {
   #handoverOf(volume: PersistentVolume): Handover | undefined {
     const handover = holdingOf(volume)?.handover;
     return handover?.to === this.#context.nodeName ? handover : undefined;
-  }
-
-  /** One in another root could not become the volume. */
-  #isInPlace({ kind, name, home }: Shelved): boolean {
-    const volume = kind === "standby" ? this.#context.persistentVolumes.lister.get(name) : undefined;
-    return volume !== undefined && this.#shelves.rootFor(volume) === home.root;
   }
 
   /** An earlier kubelet has left it in its report. */

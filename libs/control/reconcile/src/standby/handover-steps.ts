@@ -33,6 +33,7 @@ type Phase = Handover["phase"];
 
 const phases: readonly Phase[] = ["copying", "stopping", "arriving"];
 const keepersMax = 8;
+const generationLeadMax = 1_000;
 
 /** @param members those of the handover's volumes that exist. One of them has it. */
 export function advanceHandover(
@@ -96,7 +97,7 @@ export function enterPhase(
     const whole = wholeCopyOn(target, volume);
     if (target === undefined || whole === undefined) return [];
     const copy = { id: whole.copy, ofMs: whole.atMs };
-    const generation = Math.max(holding.generation, whole.generation ?? 0) + 1;
+    const generation = latestGeneration(holding, whole.generation) + 1;
     const arriving = { ...next, handover: { ...handover, copy }, generation, firstCopy: copy.id };
     return [{ volume: withHolding(placedOn(target, volume), arriving) }];
   });
@@ -134,7 +135,13 @@ export function endHandover(
   return { volume: withHolding(next, { ...holding, ...changes, handover: undefined, outcome }), event };
 }
 
-export function withKeepers({ keepers = [] }: Holding, node: string | undefined): readonly string[] {
+/** A node's is later after a restore of the cluster. It is not trusted with the range of the numbers. */
+export function latestGeneration({ generation }: Holding, ...reported: readonly (number | undefined)[]): number {
+  const latest = Math.max(generation, ...reported.map((value) => Math.floor(value ?? 0)));
+  return Math.min(latest, generation + generationLeadMax);
+}
+
+export function withKeepers({ keepers = [] }: Pick<Holding, "keepers">, node: string | undefined): readonly string[] {
   return node === undefined || keepers.includes(node) ? keepers : [...keepers, node].slice(-keepersMax);
 }
 

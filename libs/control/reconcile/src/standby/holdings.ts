@@ -24,7 +24,7 @@ import { isBeingDeleted } from "../objects.ts";
 import { claimKeyOf } from "../volume-fit.ts";
 import { nameOf } from "../workload.ts";
 import { startHandover } from "./handover-start.ts";
-import { advanceHandover, withKeepers } from "./handover-steps.ts";
+import { advanceHandover, latestGeneration, withKeepers } from "./handover-steps.ts";
 import { groupsOf, podsOf, type Group, type HoldingFacts, type VolumeWrite } from "./holding-facts.ts";
 import { wholeCopyOn } from "./promotion.ts";
 import { StandbyChoice, type Choice } from "./standby-choice.ts";
@@ -127,28 +127,29 @@ function withCopies(
   reporting: readonly Node[],
 ): VolumeWrite {
   const holder = facts.nodes.get(localPathNode(volume) ?? "");
-  const keepers = withKeepers(holding, holding.standby).filter((name) => {
+  const known = withKeepers({ keepers: withKeepers(holding, localPathNode(volume)) }, holding.standby);
+  const keepers = known.filter((name) => {
     const node = facts.nodes.get(name);
     const mayHaveOne = node !== undefined && (!isReady(node) || !keepsStandbys(node) || reporting.includes(node));
-    return name === holding.standby || mayHaveOne;
+    return name === holding.standby || name === localPathNode(volume) || mayHaveOne;
   });
-  const next = { ...holding, keepers: keepers.length > 0 ? keepers : undefined, discards: undefined };
+  const next = { ...holding, keepers, discards: undefined };
   const formers = reporting
     .flatMap((node) => {
-      const report = node === holder ? undefined : copyReportOf(node, volume, "former");
+      // Any node can report a copy.
+      const isKnown = node !== holder && keepers.includes(nameOf(node));
+      const report = isKnown ? copyReportOf(node, volume, "former") : undefined;
       return report === undefined ? [] : [{ node, generation: report.generation ?? 0 }];
     })
     .toSorted((left, right) => right.generation - left.generation);
   const [report, restore] = [volumeReportOf(holder, volume), fileRestoreOf(volume)];
   if (missingPartOf(volume, holder) !== undefined) {
     // The store has gone back to before a handover.
-    const later = formers.find(
-      ({ node, generation }) => generation > holding.generation && keepers.includes(nameOf(node)),
-    );
+    const later = formers.find(({ generation }) => generation > holding.generation);
     if (later === undefined || (typeof restore === "object" && !restore.onlyIfMissing))
       return { volume: withHolding(volume, next) };
     const message = `${nameOf(volume)} had moved to ${nameOf(later.node)}, which still has its files`;
-    const returned = { ...next, generation: later.generation, standby: undefined };
+    const returned = { ...next, generation: latestGeneration(holding, later.generation), standby: undefined };
     const event = { type: "Normal", reason: "VolumeMoved", message } as const;
     return { volume: withHolding(placedOn(later.node, volume), returned), event };
   }
@@ -156,7 +157,7 @@ function withCopies(
   if (holder === undefined || !isReady(holder) || report?.lineage === undefined || restore !== undefined)
     return { volume: withHolding(volume, next) };
   const { lineage } = report;
-  const generation = Math.max(holding.generation, report.generation ?? 0, (formers[0]?.generation ?? -1) + 1);
+  const generation = latestGeneration(holding, report.generation, (formers[0]?.generation ?? -1) + 1);
   const own = wholeCopyOn(facts.nodes.get(holding.standby ?? ""), volume);
   const isCovered = holding.lagMs === undefined || (own?.lineage === lineage && own.problem === undefined);
   const isSpare = (node: Node): boolean => {

@@ -43,7 +43,7 @@ export interface Holding {
   readonly chosenAtMs?: number | undefined;
   /** Why the volume would not follow its pods, as in "it cannot move, because …". */
   readonly obstacle?: Obstacle | undefined;
-  /** The nodes that have stood by for it or held it, and may still have a copy. */
+  /** Its holder and its standby, and the former ones that may still have a copy. */
   readonly keepers?: readonly string[] | undefined;
   /** The nodes whose copy is no longer needed. */
   readonly discards?: readonly string[] | undefined;
