@@ -1,7 +1,17 @@
 // `triarch volume move`, `promote` and `discard`, and what `volume list` says of standbys.
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import t from "tap";
-import { handoverRequestOf, holdingOf, localPathNode } from "@triarch/apimachinery";
+import {
+  fileRestoreOf,
+  handoverRequestOf,
+  holdingOf,
+  isSizeLimited,
+  localPathNode,
+  type PersistentVolume,
+} from "@triarch/apimachinery";
 import { holderLease } from "@triarch/failover";
 import { withHandoverRequest } from "@triarch/plans";
 import { systemPlatform } from "@triarch/platform";
@@ -10,6 +20,7 @@ import { moveVolume } from "../src/volumes/move-volume.ts";
 import { promoteVolumes } from "../src/volumes/promote-volumes.ts";
 import { renderVolumes } from "../src/volumes/render-volumes.ts";
 import { parseRestoreOptions, type VolumeRestoreOptions } from "../src/volumes/restore-options.ts";
+import { restoreVolume } from "../src/volumes/restore-volume.ts";
 import { discardSetAside, findSetAside } from "../src/volumes/set-aside.ts";
 import { copyOf, nodeWith, podUsing, StandbyCluster, startMs, volumeOn } from "./standby-cluster.ts";
 
@@ -116,6 +127,42 @@ t.test("set-aside files are found by their claim or their volume, and deleted af
   t.match(parse({ toClaim: "shop/old" }), { claim: { key: "pv-gone" }, toClaim: { key: "shop/old" }, setAside: true });
   t.throws(() => parse({}), failing("usage", /does not replace/));
   t.throws(() => parse({ toClaim: "old" }), failing("usage", /not a valid name/, /NAMESPACE/));
+});
+
+t.test("set-aside files are restored from their own node, also without their volume", async (t) => {
+  const folder = t.testdir({ source: { data: { rows: "later" } } });
+  const cluster = clusterOf({ copies: ["a", "gone"].map((name) => copyOf(name, 0, { kind: "aside" })) });
+  const context = cluster.context(async ({ path }) => {
+    cluster.said.push(path);
+    return {
+      statusCode: 200,
+      body: Readable.from([execFileSync("tar", ["-c", "-C", join(folder, "source"), "data"])]),
+    };
+  });
+  const restore = (typed: string, options: VolumeRestoreOptions) =>
+    restoreVolume(
+      parseRestoreOptions(systemPlatform, typed, { setAside: true, ...options }, () => undefined),
+      context,
+    );
+  const { directory = "" } = await restore("pv-gone", { toDir: join(folder, "out") });
+  t.equal(readFileSync(join(directory, "rows"), "utf8"), "later");
+  t.ok(cluster.said.includes(`/api/v1/nodes/w2/proxy/volumes/pv-gone/export-aside?atMs=${startMs}`));
+  const created: PersistentVolume[] = [];
+  const create = async ({ kind }: { kind: string }, volume: PersistentVolume): Promise<void> => {
+    if (kind !== "PersistentVolume") return;
+    created.push(volume);
+    throw new Error("requested");
+  };
+  const get = context.client.get.bind(context.client);
+  const getOrNamespace: typeof get = async (ref, key) => (ref.kind === "Namespace" ? ({} as never) : get(ref, key));
+  Object.assign(context.client, { create, get: getOrNamespace });
+  for (const typed of ["shop/a", "pv-gone"]) await t.rejects(restore(typed, { toClaim: "shop/later" }), /requested/);
+  t.same(created.map(localPathNode), ["w2", "w2"]);
+  t.match(
+    created.map(fileRestoreOf),
+    ["pv-a", "pv-gone"].map((volume) => ({ source: { kind: "aside", volume, atMs: startMs } })),
+  );
+  t.notOk(isSizeLimited(created[1] ?? {}), "their size is not known");
 });
 
 t.test("the list has each standby and its lag, or why there is none", async (t) => {

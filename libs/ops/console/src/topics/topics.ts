@@ -1,4 +1,5 @@
 // Everything that the page can subscribe to.
+import { systemClock } from "@triarch/base";
 import * as z from "zod";
 import { findBackups } from "../cluster/backup-source.ts";
 import { none, selection } from "../cluster/schemas.ts";
@@ -63,7 +64,7 @@ export const topics: TopicTable = {
     open:
       (params, { cluster }) =>
       async () =>
-        volumeRowsOf(await cluster.claims(), (await cluster.facts()).volumeLocation, params, Date.now()),
+        volumeRowsOf(await cluster.claims(), (await cluster.facts()).volumeLocation, params, systemClock.nowMs()),
   },
   ...workloadTopics,
   ...drillTopics,
