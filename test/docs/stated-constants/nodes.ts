@@ -47,7 +47,7 @@ const sliceWiper = constantsOf("apps/kubelet/src/devices/claims/slice-wiper.ts")
 const runtimeClasses = constantsOf("apps/controller-manager/src/controllers/runtime-classes.ts");
 
 const pause = constantsOf("libs/node/volumes/src/points/pause.ts");
-const pointBuilder = constantsOf("libs/node/volumes/src/points/point-builder.ts");
+const pointListings = constantsOf("libs/node/volumes/src/points/listings.ts");
 const pointRetention = constantsOf("libs/node/volumes/src/points/retention.ts");
 const backupPlan = constantsOf("apps/kubelet/src/copies/backup-plan.ts");
 const pools = constantsOf("apps/kubelet/src/volumes/volume-pools.ts");
@@ -60,7 +60,7 @@ export const nodes: Statements = {
     states`is taken ${backupPlan.number("firstDelayMs")} after`,
     states`newest ${pointRetention.number("recentCount")} points`,
     states`for at most ${pause.number("pauseMsMax")}.`,
-    states`more than ${pointBuilder.number("entriesMax")} files`,
+    states`more than ${pointListings.number("entriesMax")} files`,
   ],
   "reference/kubelet.md": [
     states`open files | up to ${dockerHost.number("openFilesWanted")}`,
