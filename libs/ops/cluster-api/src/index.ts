@@ -9,7 +9,7 @@ export {
 } from "./admin/admin-access.ts";
 export { type AccessGrant } from "./admin/remote-access.ts";
 export { readingFrom } from "./admin/direct-reads.ts";
-export { describeRemaining, NodeDrain, setUnschedulable, type Remaining } from "./api/drain.ts";
+export { describeRemaining, NodeDrain, setUnschedulable } from "./api/drain.ts";
 export { eachObject, listObjects } from "./api/list-objects.ts";
 export { applyObject, hasStatus, ifExists, objectKey } from "./api/objects.ts";
 export { releaseLease } from "./api/release-lease.ts";

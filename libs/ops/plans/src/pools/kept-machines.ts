@@ -13,7 +13,7 @@ const claimsNamedMax = 5;
  * A machine that the provider no longer has, and whose node is silent, has nothing left to keep. A list without any machine
  * does not show that, because a broken script prints one too. The next list has the machine's replacement.
  */
-export function holdsClaims({ name }: PoolMachine, { claims, listed, nodes }: PoolObservation): boolean {
+function holdsClaims({ name }: PoolMachine, { claims, listed, nodes }: PoolObservation): boolean {
   const isGone = listed !== undefined && listed.size > 0 && !listed.has(name) && nodes.get(name)?.isReady !== true;
   return claims.has(name) && !isGone;
 }
