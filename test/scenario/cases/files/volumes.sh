@@ -48,18 +48,32 @@ moment-of() {
   echo "$count"
 }
 
+# writes-of FOLDER is for the copy of a failed capture, whose files were read one by one. Each folder must be whole up to
+# the write that was in flight when it was read.
+writes-of() {
+  local count
+  count=$({ ls "$1/a" | wc -l; ls "$1/b" | wc -l; } | sort -n | sed -n 1p)
+  has-writes "$1" $((count - 1))
+  echo $((count - 1))
+}
+
 # check-copies restores each listed copy that it has not yet restored, and keeps its counter in moments/KIND-TIME.
 # Of a point and its saved copy, the command takes the point, so the saved one is checked once the point is gone.
 check-copies() {
   local copies kind time count
   mkdir -p moments
   copies=$(counter-listing '.history | if .unknown != {} then error(.unknown | tostring) end
-    | .copies | unique_by(.atMs)[] | "\(.kind) \(.atMs)"')
+    | .copies | unique_by(.atMs)[] | "\(if .isPoint == false then "files" else .kind end) \(.atMs)"')
   while read -r kind time; do
     [ ! -e "moments/$kind-$time" ] || continue
     rm -rf restored
-    triarch volume restore default/counter --to-time "$(iso-time "$time")" --to-dir restored </dev/null
-    count=$(moment-of restored/data)
+    triarch volume restore default/counter --to-time "$(iso-time "$time")" --to-dir restored </dev/null 2>&1 | tee restore.log
+    if [ "$kind" = files ]; then
+      grep -q 'no point' restore.log || violation "the restore does not say that $time is no point"
+      count=$(writes-of restored/data)
+    else
+      count=$(moment-of restored/data)
+    fi
     [ ! -e "moments/point-$time" ] || (($(<"moments/point-$time") == count)) || violation "$time differs from its point"
     echo "$count" >"moments/$kind-$time"
   done <<<"$copies"
@@ -152,11 +166,11 @@ is-in-save() {
   pid=$(pgrep -nx restic) && awk '$1 == "wchar:" { exit $2 < 2 ^ 20 }' "/proc/$pid/io" || { sleep 0.02; false; }
 }
 
-# It goes back to the newest copy, some writes later.
+# It goes back to the newest moment, some writes later.
 start-staging() {
   local time
   check-copies >/dev/null
-  time=$(counter-listing '.history.copies[0].atMs')
+  time=$(counter-listing '.history.copies | map(select(.isPoint != false))[0].atMs')
   goes-on counter
   echo restore "$(cat moments/*-"$time" | head -1)" >>$counter_log
   in-background triarch volume restore default/counter --to-time "$(iso-time "$time")" --yes
