@@ -354,6 +354,15 @@ t.test("a volume returns to a later holder that the store has forgotten, but to 
   t.same([holdersAfterReportOf("b"), holdersAfterReportOf("c")], ["b", "a"]);
 });
 
+t.test("a volume that got other files begins a generation, also without a standby", async (t) => {
+  const world = Object.assign(new World(), { lagMs: undefined }).settle();
+  t.match(world.holding(), { generation: 0, lineage: "l", standby: undefined });
+  const { annotations } = world.on("a");
+  annotations[volumeCopies.reportAnnotation] = annotations[volumeCopies.reportAnnotation]!.replaceAll('"l"', '"m"');
+  world.control();
+  t.same([world.control(), world.holding()?.generation], [0, 1]);
+});
+
 t.test("an annotation that has no effect is reported", async (t) => {
   const world = new World();
   world.claimAnnotations = {

@@ -130,7 +130,8 @@ async function obstacleAmong(
     return mayShare({ ...bound, isListed }, rival, { pod, node, heartbeat });
   };
   // A machine that has not reported can have started a pod with a local volume only if that could move there.
-  const isBoundToNode = mayRunTwice(bound.pod, bound.volumeOf) && !volumesOf(bound).some(holdingOf);
+  const canMove = (volume: PersistentVolume): boolean => (holdingOf(volume)?.keepers?.length ?? 0) > 1;
+  const isBoundToNode = mayRunTwice(bound.pod, bound.volumeOf) && !volumesOf(bound).some(canMove);
   for (const rival of bound.held === undefined ? [] : rivalsOf(bound.held, others))
     if (!(rival.by === "unknown" && isBoundToNode) && !(await isSharing(rival))) return describeRival(rival);
   return undefined;

@@ -102,7 +102,8 @@ function planUpkeep(
   return members.flatMap((member): readonly VolumeWrite[] => {
     const { volume, settings, isPlain } = member;
     const stored = holdingOf(volume);
-    if (stored === undefined && !(keepsStandbys(holder) && (settings.lagMs ?? settings.isOptedOut))) return [];
+    // Also without a standby, a restore can put it on another node. Its generation then outdates the former directory.
+    if (stored === undefined && !keepsStandbys(holder)) return [];
     const holding: Holding = { generation: 0, ...stored };
     const standby = copied.includes(member) ? chosen.standby : undefined;
     const next = {
@@ -157,7 +158,10 @@ function withCopies(
   if (holder === undefined || !isReady(holder) || report?.lineage === undefined || restore !== undefined)
     return { volume: withHolding(volume, next) };
   const { lineage } = report;
-  const generation = latestGeneration(holding, report.generation, (formers[0]?.generation ?? -1) + 1);
+  // Other files have become the volume, so a former holder must not offer its own again, even if it returns much later.
+  const isReplaced = holding.lineage !== undefined && holding.lineage !== lineage;
+  const floors = [(formers[0]?.generation ?? -1) + 1, holding.generation + Number(isReplaced)];
+  const generation = latestGeneration(holding, report.generation, ...floors);
   const own = wholeCopyOn(facts.nodes.get(holding.standby ?? ""), volume);
   const isCovered = holding.lagMs === undefined || (own?.lineage === lineage && own.problem === undefined);
   const isSpare = (node: Node): boolean => {

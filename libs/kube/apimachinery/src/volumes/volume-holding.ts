@@ -28,7 +28,7 @@ export const volumeStandby = {
 } as const;
 
 export interface Holding {
-  /** It rises whenever the holder changes. A node gives up a directory of an earlier one. */
+  /** It rises whenever the holder or the lineage changes. A node gives up a directory of an earlier one. */
   readonly generation: number;
   /** Names the volume's history. Handovers keep it, and a directory that was created or restored anew has another. */
   readonly lineage?: string | undefined;
