@@ -65,7 +65,7 @@ export class Backups {
   async backUpNow(kept: KeptVolume, onStep: OnStep): Promise<BackupResult> {
     try {
       onStep("capturing");
-      const captured = await this.#capture(kept, true);
+      const [captured] = await Promise.all([this.#capture(kept, true), this.#prepareRepository(kept)]);
       onStep("saving");
       return { ...captured, saved: await this.#save(kept, onStep) };
     } finally {
@@ -75,6 +75,14 @@ export class Backups {
 
   restored(kept: KeptVolume): void {
     this.#update(kept, afterRestore);
+  }
+
+  /** The servers take seconds to create one, which can pass during the capture. The save reports any failure. */
+  async #prepareRepository({ volume, signal }: KeptVolume): Promise<void> {
+    const { platform, client } = this.#context;
+    const name = repositoryOf(volume);
+    if (name === undefined || savedRecordOf(volume) !== undefined) return;
+    await new Repository(platform, client, name, signal).access("save").catch(() => undefined);
   }
 
   #capture(kept: KeptVolume, isRequested: boolean): Promise<Omit<BackupResult, "saved">> {
