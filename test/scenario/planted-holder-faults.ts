@@ -35,7 +35,7 @@ export const holderFaults: readonly PlantedFault[] = [
     /failover=false pace=slow.*\nwriter owner=recreate volume=shared access=ReadWriteOnce .*\nforce-delete state=cut-off/s,
     {
       file: "libs/control/failover/src/holders/report.ts",
-      search: "claims: exclusiveClaims(pod, volumeOf)",
+      search: "claims: [...new Set([...exclusiveClaims(pod, volumeOf), ...local])]",
       replacement: "claims: []",
     },
   ),
