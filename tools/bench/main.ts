@@ -23,7 +23,7 @@
 //   start        the installed `triarch api`, `--version`, `completion` and `status`, beside --baseline DIR
 //   backup       the cost and the lag of continuous backup, and the speed of its replay
 //   volumes      PostgreSQL in a pool beside a plain directory, pauses, and backups beside restic. --only takes a list of
-//                speed, database and files, which are the default, and of large-database and large-files
+//                speed, database and files, which are the default, of standby, and of large-database, large-files and large-standby
 //   memory       a server's resident memory per stored byte, after writing and after a restart
 //   tenants      each process's memory while tenants come and go, and after a rest; with --only peer, beside Kubernetes.
 //                tenants.ts lists the variables that size it

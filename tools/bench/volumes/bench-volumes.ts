@@ -1,5 +1,5 @@
 // The cost of a pooled volume and its backups, through the commands, on a local cluster with containers.
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { needsPostgres, run } from "../../../libs/node/volumes/test/support/databases.ts";
 import { median, progress, range, short, table } from "../figures.ts";
@@ -98,7 +98,7 @@ async function measureFiles(bench: VolumeBench, note: Note, { rounds }: Options,
   await bench.remove(name);
 }
 
-/** restic by itself creates its repository, reads the live files, and writes to the same disk. */
+/** restic by itself creates its repository, reads the live files, and writes to the same disk. It follows no link. */
 async function compareWithRestic(bench: VolumeBench, note: Note, name: string): Promise<void> {
   const folder = join(bench.folder, "restic");
   mkdirSync(folder);
@@ -119,7 +119,7 @@ async function compareWithRestic(bench: VolumeBench, note: Note, name: string): 
     for (const command of commands) await run(command);
     return performance.now() - startedMs;
   };
-  const savedMs = await timed(restic("init"), restic("backup", `${await bench.pathOf(name)}/`));
+  const savedMs = await timed(restic("init"), restic("backup", realpathSync(await bench.pathOf(name))));
   const ownSavedMs = (await bench.backUp(name)).ms;
   const restoredMs = await timed(restic("restore", "latest", "--target", join(folder, "target")), ["sync"]);
   const ownRestoredMs = await bench.restoreFromBackups(name);
