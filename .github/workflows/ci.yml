@@ -29,6 +29,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # Containers, network namespaces and system packages need root.
       - run: sudo env "PATH=$PATH" CI=true npm test -- --${{ matrix.tier }}
       - uses: actions/upload-artifact@v4
@@ -54,10 +57,13 @@ jobs:
           # The upgrade tests check out earlier releases.
           fetch-depth: 0
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: actions/cache@v4
         with:
@@ -83,6 +89,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: sudo apt-get update && sudo apt-get install --yes rpm
       - run: npm run check:traefik
       - run: npm run package -- --package-version "${GITHUB_REF_NAME#v}"

@@ -28,7 +28,9 @@ export async function recordDefaults(checkout: string, out: string): Promise<voi
     await server.stop();
     const stored = ["host.json", "server-keys.json", "store", "snapshots", "pki/keyring.json", "pki/ledger.json"];
     const content = ["-C", server.dataDir, ...stored, "-C", server.folder, "recovery.key"];
-    await runCommand("tar", ["-czf", join(out, "defaults.tar.gz"), "--exclude=LOG*", ...content], { platform: systemPlatform });
+    await runCommand("tar", ["-czf", join(out, "defaults.tar.gz"), "--exclude=LOG*", ...content], {
+      platform: systemPlatform,
+    });
   } finally {
     await server.destroy();
   }

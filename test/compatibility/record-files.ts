@@ -82,7 +82,14 @@ export async function recordFiles(checkout: string, out: string): Promise<void> 
   const connection = once(peer, "connection") as Promise<[Socket]>;
   const listenPeer = { host: "127.0.68.1", port: 18_790 };
   const dataDir = join(folder, "m1");
-  const store = await startStoreMember(systemPlatform, { ...peerCluster, name: "m1", dataDir, listenPeer, logger, onFatal: console.error });
+  const store = await startStoreMember(systemPlatform, {
+    ...peerCluster,
+    name: "m1",
+    dataDir,
+    listenPeer,
+    logger,
+    onFatal: console.error,
+  });
   const [socket] = await connection;
   const [hello] = (await once(socket, "data")) as [Buffer];
   writeFileSync(join(out, "peer-hello.bin"), hello);

@@ -53,7 +53,9 @@ export async function recordHistories(checkout: string, out: string): Promise<vo
 
     const stored = ["host.json", "store", "snapshots", "pki/keyring.json", "pki/ledger.json"];
     const content = ["-C", server.dataDir, ...stored, "-C", server.folder, "recovery.key"];
-    await runCommand("tar", ["-czf", join(out, "histories.tar.gz"), "--exclude=LOG*", ...content], { platform: systemPlatform });
+    await runCommand("tar", ["-czf", join(out, "histories.tar.gz"), "--exclude=LOG*", ...content], {
+      platform: systemPlatform,
+    });
   } finally {
     await server.destroy();
   }

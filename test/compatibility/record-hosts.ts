@@ -52,7 +52,9 @@ export async function recordHosts(checkout: string, out: string): Promise<Surfac
     await interruptRestore(server, program);
     keep(server, "interrupted", ["host.json", "store", ".restore"]);
     mkdirSync(out, { recursive: true });
-    await runCommand("tar", ["-czf", join(out, "hosts.tar.gz"), "--exclude=LOG*", "-C", folder, "."], { platform: systemPlatform });
+    await runCommand("tar", ["-czf", join(out, "hosts.tar.gz"), "--exclude=LOG*", "-C", folder, "."], {
+      platform: systemPlatform,
+    });
     return json;
   } finally {
     await Promise.all([server.destroy(), agent.destroy()]);

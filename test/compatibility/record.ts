@@ -32,7 +32,9 @@ const node: Run = (args) => runCommand(process.execPath, args, { timeoutMs: 180_
 const triarch: Run = (args) => node([triarchProgram(checkout), ...args]);
 const onCluster = (line: string) => triarch([...line.split(" "), "--data-dir", dataDir]);
 const kubectl = (line: string) =>
-  runCommand("kubectl", ["--kubeconfig", join(dataDir, "kubeconfig"), ...line.split(" ")], { platform: systemPlatform });
+  runCommand("kubectl", ["--kubeconfig", join(dataDir, "kubeconfig"), ...line.split(" ")], {
+    platform: systemPlatform,
+  });
 
 async function commandFlags(command: readonly string[]): Promise<Surface> {
   const help = await triarch([...command, "--help"]);
@@ -79,7 +81,9 @@ try {
   const sealed = await sealedSnapshot();
   await onCluster("down");
   const stored = ["snapshot.db", sealed, "data/cluster.json", "data/m1", "data/m2", "data/m3"];
-  await runCommand("tar", ["-czf", join(out, "stored.tar.gz"), "--exclude=LOG*", "-C", folder, ...stored], { platform: systemPlatform });
+  await runCommand("tar", ["-czf", join(out, "stored.tar.gz"), "--exclude=LOG*", "-C", folder, ...stored], {
+    platform: systemPlatform,
+  });
   await onCluster("up --detach");
   const json = {
     ...(await jsonFields(triarch, dataDir, join(folder, "snapshot.db"))),

@@ -49,7 +49,9 @@ for (const version of ["0.5.0", "0.6.0"]) {
       const server = await TestHost.create(serverShape);
       t.teardown(() => server.destroy());
       await mkdir(server.dataDir, { mode: 0o700 });
-      await runCommand("tar", ["-xzf", fixture("histories.tar.gz"), "-C", server.dataDir], { platform: systemPlatform });
+      await runCommand("tar", ["-xzf", fixture("histories.tar.gz"), "-C", server.dataDir], {
+        platform: systemPlatform,
+      });
       const backups = join(server.folder, "old");
       await cp(join(server.dataDir, "snapshots"), backups, { recursive: true });
 

@@ -17,7 +17,16 @@ import third from "./fixtures/0.3.0/surface.json" with { type: "json" };
 import fourth from "./fixtures/0.4.0/surface.json" with { type: "json" };
 import fifth from "./fixtures/0.5.0/surface.json" with { type: "json" };
 import sixth from "./fixtures/0.6.0/surface.json" with { type: "json" };
-import { disruptiveJsonFields, fixtureBasePort, fixtureKey, flagsOf, jsonFields, missingFrom, type Run, type Surface } from "./surface.ts";
+import {
+  disruptiveJsonFields,
+  fixtureBasePort,
+  fixtureKey,
+  flagsOf,
+  jsonFields,
+  missingFrom,
+  type Run,
+  type Surface,
+} from "./surface.ts";
 
 /** Each has only the flags that it added to the earlier ones. */
 const releases = Object.entries({
@@ -61,7 +70,10 @@ async function keptRow(cluster: TestCluster): Promise<string> {
   const rows: string[] = [];
   const visit = ({ value }: { value: Uint8Array }) => void rows.push(Buffer.from(value).toString("latin1"));
   const inspect = { prefixes: ["/registry/configmaps/default/kept"], visit };
-  await salvageMember({ dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch"), inspect }, { platform: systemPlatform });
+  await salvageMember(
+    { dataDir: join(cluster.dataDir, "m1"), scratchDir: cluster.file("scratch"), inspect },
+    { platform: systemPlatform },
+  );
   return assertDefined(rows[0], "the ConfigMap is stored");
 }
 

@@ -1,5 +1,5 @@
 // Random programs over all shapes of etcd's KV, Watch and Lease requests, on at most 64 keys.
-import fc, { type Arbitrary } from "fast-check";
+import * as fc from "fast-check";
 import { prefixEnd, utf8 } from "@triarch/base";
 import type { Drawn, LeaseMark, Program, RevisionMark, Step } from "./steps.ts";
 import { streamCount, unknownLease } from "./steps.ts";
@@ -28,7 +28,7 @@ const noEnd = new Uint8Array(0);
 const openEnd = new Uint8Array(1);
 
 /** One key, a prefix, all keys from one on, all keys, or the range between two keys in either order. */
-const range: Arbitrary<Drawn> = fc.oneof(
+const range: fc.Arbitrary<Drawn> = fc.oneof(
   { weight: 4, arbitrary: key.map((start) => ({ key: start })) },
   { weight: 3, arbitrary: key.map((start) => ({ key: start, rangeEnd: prefixEnd(start) })) },
   { weight: 1, arbitrary: key.map((start) => ({ key: start, rangeEnd: openEnd })) },
@@ -36,33 +36,33 @@ const range: Arbitrary<Drawn> = fc.oneof(
   { weight: 2, arbitrary: fc.tuple(key, name).map(([from, to]) => ({ key: from, rangeEnd: to })) },
 );
 
-function mark(from: RevisionMark["from"], min: number, max: number): Arbitrary<RevisionMark> {
+function mark(from: RevisionMark["from"], min: number, max: number): fc.Arbitrary<RevisionMark> {
   return fc.integer({ min, max }).map((minus) => ({ from, minus }));
 }
-const revision: Arbitrary<RevisionMark> = fc.oneof(
+const revision: fc.Arbitrary<RevisionMark> = fc.oneof(
   { weight: 10, arbitrary: mark("current", 0, 15) },
   { weight: 1, arbitrary: mark("current", -3, -1) },
   { weight: 2, arbitrary: mark("compacted", -3, 2) },
   { weight: 1, arbitrary: mark("absolute", -1, 1) },
 );
-const lease: Arbitrary<LeaseMark | bigint> = fc.oneof(
+const lease: fc.Arbitrary<LeaseMark | bigint> = fc.oneof(
   { weight: 12, arbitrary: fc.nat(7).map((leaseSlot) => ({ leaseSlot })) },
   { weight: 1, arbitrary: fc.constant(unknownLease) },
 );
 
 /** Generates undefined `weight` times as often as a value. */
-function rarely<T>(weight: number, arbitrary: Arbitrary<T>): Arbitrary<T | undefined> {
+function rarely<T>(weight: number, arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {
   return fc.oneof({ weight, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary });
 }
 
 /** Generates a record and drops its undefined fields. */
-function drawn(fields: Readonly<Record<string, Arbitrary<unknown>>>): Arbitrary<Drawn> {
+function drawn(fields: Readonly<Record<string, fc.Arbitrary<unknown>>>): fc.Arbitrary<Drawn> {
   return fc
     .record(fields)
     .map((record) => Object.fromEntries(Object.entries(record).filter(([, field]) => field !== undefined)));
 }
 
-function both(...parts: readonly Arbitrary<Drawn>[]): Arbitrary<Drawn> {
+function both(...parts: readonly fc.Arbitrary<Drawn>[]): fc.Arbitrary<Drawn> {
   return fc.tuple(...parts).map((some) => Object.assign({}, ...some) as Drawn);
 }
 
@@ -97,7 +97,7 @@ const putRequest = both(
 
 const deleteRequest = both(range, drawn({ prevKv: rarely(1, yes) }));
 
-const compareOperand: Arbitrary<Drawn> = fc.oneof(
+const compareOperand: fc.Arbitrary<Drawn> = fc.oneof(
   drawn({ target: fc.constant(0), version: fc.nat(4) }),
   drawn({ target: fc.constant(1), createRevision: fc.oneof(fc.constant(0), revision) }),
   drawn({ target: fc.constant(2), modRevision: fc.oneof(fc.constant(0), revision) }),
@@ -110,7 +110,7 @@ const compare = both(
   compareOperand,
 );
 
-function operation(depth: number): Arbitrary<Drawn> {
+function operation(depth: number): fc.Arbitrary<Drawn> {
   const leaves = [
     { weight: 8, arbitrary: drawn({ requestPut: putRequest }) },
     { weight: 4, arbitrary: drawn({ requestRange: rangeRequest }) },
@@ -120,7 +120,7 @@ function operation(depth: number): Arbitrary<Drawn> {
   return fc.oneof(...leaves, ...leaves, { weight: 3, arbitrary: drawn({ requestTxn: txn(depth - 1) }) });
 }
 
-function txn(depth: number): Arbitrary<Drawn> {
+function txn(depth: number): fc.Arbitrary<Drawn> {
   const operations = fc.array(operation(depth), { maxLength: 3 });
   return drawn({ compare: fc.array(compare, { maxLength: 2 }), success: operations, failure: operations });
 }
@@ -171,7 +171,7 @@ const watchRequest = both(
   }),
 );
 
-function call(method: Extract<Step, { kind: "call" }>["method"], request: Arbitrary<Drawn>): Arbitrary<Step> {
+function call(method: Extract<Step, { kind: "call" }>["method"], request: fc.Arbitrary<Drawn>): fc.Arbitrary<Step> {
   return request.map((fields) => ({ kind: "call", method, request: fields }));
 }
 
@@ -182,7 +182,7 @@ const ttl = fc.oneof(
 );
 /** Leases with store-chosen ids are never attached to keys here, because the hashes would differ. */
 const leaseId = fc.bigInt({ min: 101n, max: 116n });
-const leaseSteps: readonly { readonly weight: number; readonly arbitrary: Arbitrary<Step> }[] = [
+const leaseSteps: readonly { readonly weight: number; readonly arbitrary: fc.Arbitrary<Step> }[] = [
   {
     weight: 5,
     arbitrary: call(
@@ -195,7 +195,7 @@ const leaseSteps: readonly { readonly weight: number; readonly arbitrary: Arbitr
   { weight: 2, arbitrary: call("leaseLeases", drawn({})) },
   { weight: 3, arbitrary: lease.map((leaseMark): Step => ({ kind: "renew", lease: leaseMark })) },
 ];
-const watchSteps: readonly { readonly weight: number; readonly arbitrary: Arbitrary<Step> }[] = [
+const watchSteps: readonly { readonly weight: number; readonly arbitrary: fc.Arbitrary<Step> }[] = [
   {
     weight: 10,
     arbitrary: fc.record({ kind: fc.constant("watch" as const), stream, request: watchRequest }),
@@ -211,7 +211,7 @@ const watchSteps: readonly { readonly weight: number; readonly arbitrary: Arbitr
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("progress" as const), stream }) },
   { weight: 1, arbitrary: fc.constant<Step>({ kind: "settle" }) },
 ];
-const kvSteps: readonly { readonly weight: number; readonly arbitrary: Arbitrary<Step> }[] = [
+const kvSteps: readonly { readonly weight: number; readonly arbitrary: fc.Arbitrary<Step> }[] = [
   { weight: 200, arbitrary: call("put", putRequest) },
   { weight: 60, arbitrary: call("deleteRange", deleteRequest) },
   { weight: 80, arbitrary: call("range", rangeRequest) },
@@ -224,7 +224,7 @@ const kvSteps: readonly { readonly weight: number; readonly arbitrary: Arbitrary
 const burstMax = 12;
 
 /** @param steps the approximate number of steps */
-export function program(steps: number): Arbitrary<Program> {
+export function program(steps: number): fc.Arbitrary<Program> {
   const single = fc.oneof(...kvSteps, ...leaseSteps, ...watchSteps).map((step): Program => [step]);
   const burst = fc.array(call("range", rangeRequest), { minLength: 2, maxLength: burstMax, size: "max" });
   const part = fc.oneof({ weight: 9, arbitrary: single }, { weight: 1, arbitrary: burst });

@@ -2,7 +2,7 @@
 //
 // Each store runs the programs at its own pace, and two transcripts are compared once both exist. Program i is
 // generated from seed + i, so `--seed` repeats a run and a failure names its own seed.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GrpcError, grpcCodes } from "@triarch/etcd-grpc";
 import { program } from "./arbitraries.ts";
 import { compareTranscripts, type Difference } from "./compare.ts";
@@ -98,14 +98,16 @@ class DifferentialRun {
     let index = 0;
     try {
       for (; this.#wanted(index); index++) {
-        const transcript = await runProgram(this.#etcd, this.#program(index).program, index);
+        const transcript = await runProgram(this.#etcd, (await this.#program(index)).program, index);
         for (const line of transcript.lines) this.#coverage.add(line);
         this.#requests += transcript.lines.length;
         this.#options.onProgress?.(this.#requests);
         this.#expectedAt(index).resolve(transcript);
       }
     } catch (error) {
-      throw new Error(`${this.#program(index).name}: ${this.#etcd.broken() ?? String(error)}`, { cause: error });
+      throw new Error(`${(await this.#program(index)).name}: ${this.#etcd.broken() ?? String(error)}`, {
+        cause: error,
+      });
     } finally {
       this.#programs = index;
       // triarch may be ahead and waiting for transcripts that will never exist.
@@ -145,7 +147,7 @@ class DifferentialRun {
     for (let attempt = 1; ; attempt++) {
       const last = attempt === attemptsMax;
       try {
-        const transcript = await runProgram(target, this.#program(index).program, index);
+        const transcript = await runProgram(target, (await this.#program(index)).program, index);
         if (last || !transcript.lines.some((line) => line.response["code"] === grpcCodes.unavailable))
           return transcript;
       } catch (error) {
@@ -160,20 +162,20 @@ class DifferentialRun {
     return expected;
   }
 
-  #program(index: number): NamedProgram {
+  async #program(index: number): Promise<NamedProgram> {
     const named = this.#named[index];
     if (named !== undefined) return named;
     const seed = this.#options.seed + index - this.#named.length;
     return {
       name: `random program of seed ${seed}`,
-      program: fc.sample(program(stepsPerProgram), { seed, numRuns: 1 })[0] ?? [],
+      program: (await fc.sample(program(stepsPerProgram), { seed, numRuns: 1 }))[0] ?? [],
     };
   }
 
   async #explained(): Promise<Failure | undefined> {
     if (this.#failure === undefined) return undefined;
     const { index, target, difference } = this.#failure;
-    const { name, program: steps } = this.#program(index);
+    const { name, program: steps } = await this.#program(index);
     const stillDiffers = async (candidate: Program): Promise<boolean> => {
       const [expected, got] = await Promise.all([
         runProgram(this.#etcd, candidate, index),

@@ -14,7 +14,7 @@ const runTimeoutMs = 900_000;
 /** The flags of the other Go programs of the long tier, with which they share Go's build cache. */
 const buildFlags = ["-vet=off", "-trimpath", "-gcflags=all=-l -dwarf=false", "-ldflags=-s -w"];
 
-export const needsGo = (await hasCommand("go", { platform })) ? false : "needs Go 1.26 or later on PATH";
+export const needsGo = (await hasCommand("go", { platform })) ? false : "needs Go 1.27 or later on PATH";
 
 /** Its path has a space and a quote. */
 export async function scratchFolder(t: Test): Promise<string> {

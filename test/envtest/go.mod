@@ -2,7 +2,7 @@
 //   go list -mod=mod -test -deps . sigs.k8s.io/controller-runtime/pkg/...
 module triarch.test/envtest
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/onsi/gomega v1.39.0

@@ -1,5 +1,5 @@
 // The NodePool schema admits exactly the durations that the pool controller reads as within its range.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { openCluster } from "@triarch/cluster-api";
 import { parseDurationMs } from "@triarch/base";
@@ -35,7 +35,7 @@ t.test("durations as Kubernetes prints them", async (t) => {
     ["m", 60_000],
     ["s", 1_000],
   ] as const;
-  const agrees = fc.asyncProperty(fc.tuple(quarters, quarters, quarters, quarters), async (counts) => {
+  const agrees = fc.property(fc.tuple(quarters, quarters, quarters, quarters), async (counts) => {
     const text = units.map(([unit], i) => (counts[i] === null ? "" : `${counts[i]! / 4}${unit}`)).join("");
     const ms = units.reduce((sum, [, unitMs], i) => sum + ((counts[i] ?? 0) / 4) * unitMs, 0);
     fc.pre(text !== "" && text.length <= 20);
@@ -45,5 +45,5 @@ t.test("durations as Kubernetes prints them", async (t) => {
     );
     return parseDurationMs(text) === ms && isAdmitted === (ms >= 1_000 && ms <= 24 * 86_400_000);
   });
-  t.equal((await fc.check(agrees, { seed: 1 })).counterexample, null);
+  await t.resolves(fc.assert(agrees, { seed: 1 }));
 });

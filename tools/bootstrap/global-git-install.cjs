@@ -26,7 +26,7 @@ function copyDependencies(top, folder) {
   const names = new Set(dependenciesOf(top));
   for (const name of names) {
     const [source, target] = [top, folder].map((root) => join(root, "node_modules", name));
-    if (!existsSync(source)) continue; // Node for another platform
+    if (!existsSync(source)) continue; // nested in the package that needs it
     rmSync(target, { recursive: true, force: true });
     cpSync(source, target, { recursive: true });
     for (const dependency of dependenciesOf(source)) names.add(dependency);

@@ -24,7 +24,7 @@ export async function bundle(top: string): Promise<string[]> {
     build({ ...programs, entryPoints: programEntries }),
     build({ ...programs, entryPoints: commandEntries, define: { ...programs.define, "import.meta.main": "false" } }),
     build({ ...common, target: programs.target, entryPoints: { loader: loaderEntry } }),
-    build({ ...common, target: "node18", entryPoints: { testing: testingEntry } }),
+    build({ ...common, target: programs.target, entryPoints: { testing: testingEntry } }),
     build({
       ...common,
       platform: "browser",

@@ -40,7 +40,7 @@ export const pageEntries: readonly { readonly in: string; readonly out: string }
   { in: "apps/console/src/icon.svg", out: "console-icon" },
 ];
 
-/** Runs in the user's own process, on Node 18 or later. */
+/** Runs in the user's own process. */
 export const testingEntry = "apps/triarch/src/testing/index.ts";
 
 /** Every program imports it, to load its chunks. */

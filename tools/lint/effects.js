@@ -88,7 +88,8 @@ const noSystemPlatform = {
 const noDefaultPlatform = {
   meta: { type: "problem", schema: [], docs: { description: "a forgotten platform is a compile error" } },
   create(context) {
-    const report = (node) => context.report({ node, message: "the platform has no default: take it as a required argument" });
+    const report = (node) =>
+      context.report({ node, message: "the platform has no default: take it as a required argument" });
     const checkFallback = ({ right }) => right.name === "systemPlatform" && report(right);
     return {
       AssignmentExpression: checkFallback,

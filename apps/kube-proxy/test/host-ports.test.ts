@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { podRules, screenPorts, type HostPortConfig } from "../src/host-ports/host-port-rules.ts";
 import { allPortmapChains, portmapPodChains } from "../src/migrations.ts";
@@ -20,7 +20,7 @@ t.test("each hostPort is opened or reported, and no string becomes part of a rul
     const { ports, skipped } = screenPorts(pod, config);
     return ports.length + skipped.length === 1 && podRules(pod, ports).nat?.rules.every((rule) => shape.test(rule));
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 300 }));
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 300 }));
 });
 
 t.test("a pod cannot choose an address that the operator has closed", async (t) => {

@@ -1,5 +1,5 @@
 // Text from the API costs time and memory in proportion to its length.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { utf8 } from "@triarch/base";
 import { rejectReservedPorts } from "../src/admission/reserved-ports.ts";
@@ -16,7 +16,7 @@ t.test("a registry pattern matches what the obvious regular expression matches",
     const obvious = new RegExp(`^${pattern.replaceAll(".", "\\.").replaceAll("*", "[^.:]*")}$`);
     return matches(`${pattern}.test`, `${host}.test/x:1`) === obvious.test(host);
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 5, numRuns: 5000 }));
+  await t.resolves(fc.assert(property, { seed: 5, numRuns: 5000 }));
 });
 
 t.test("expansion gives what one pass of the obvious regular expression gives", async (t) => {
@@ -27,7 +27,7 @@ t.test("expansion gives what one pass of the obvious regular expression gives", 
     );
     return expand(text, values) === obvious;
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 5, numRuns: 5000 }));
+  await t.resolves(fc.assert(property, { seed: 5, numRuns: 5000 }));
 });
 
 t.test("hostile text of a megabyte takes little CPU time", async (t) => {

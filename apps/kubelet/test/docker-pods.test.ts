@@ -3,14 +3,7 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import t from "tap";
-import {
-  commandPath,
-  dockerClient,
-  dockerVersion,
-  ensureLocalImage,
-  hasCommand,
-  runCommand,
-} from "@triarch/machine";
+import { commandPath, dockerClient, dockerVersion, ensureLocalImage, hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const session = fileURLToPath(new URL("./support/docker-session.ts", import.meta.url));

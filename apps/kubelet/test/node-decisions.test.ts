@@ -1,5 +1,5 @@
 // Admission, eviction, pull credentials and static pod manifests.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import type { Container, Node, Pod, PodSpec } from "@triarch/apimachinery";
 import { utf8 } from "@triarch/base";
@@ -98,7 +98,7 @@ t.test("eviction", (t) => {
   t.end();
 });
 
-t.test("credentials go only to their registry", (t) => {
+t.test("credentials go only to their registry", async (t) => {
   const registries = [
     "https://index.docker.io/v1/",
     "reg.example",
@@ -120,8 +120,7 @@ t.test("credentials go only to their registry", (t) => {
     const auth = Buffer.from(`user:${password}`).toString("base64");
     return credentialsFor("a.b/c", utf8(JSON.stringify({ "a.b": { auth } })))[0]?.password === password;
   });
-  t.doesNotThrow(() => fc.assert(roundTrip, { seed: 19 }));
-  t.end();
+  await t.resolves(fc.assert(roundTrip, { seed: 19 }));
 });
 
 t.test("static pod manifests", (t) => {

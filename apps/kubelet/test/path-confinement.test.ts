@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { localPath, type Container, type Pod, type Volume } from "@triarch/apimachinery";
 import { PathError, utf8 } from "@triarch/base";
@@ -120,7 +120,7 @@ for (const [field, caseOf] of Object.entries(fields)) {
     for (const root of roots) mkdirSync(root, { recursive: true });
     using guard = guardFiles();
     const outcomes = new Set<string>();
-    const property = fc.asyncProperty(hostile, async (path) => {
+    const property = fc.property(hostile, async (path) => {
       const given = caseOf(path);
       const own = [...podRoots.map(() => given.uid ?? "uid"), given.persistentVolume ?? "pv"];
       // Not normalized, so a name such as ".." allows nothing.
@@ -145,7 +145,7 @@ t.test("subPath, among a container's symbolic links", { skip }, async (t) => {
   symlinkSync("../missing", join(volume, "up"));
   using guard = guardFiles();
   guard.allowed = [volume];
-  const property = fc.asyncProperty(hostile, async (subPath) => {
+  const property = fc.property(hostile, async (subPath) => {
     await using file = await pinInside(systemPlatform, volume, subPath, true).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error;
       return undefined;

@@ -1,5 +1,4 @@
 import { systemPlatform } from "@triarch/platform";
 import { main } from "./cli/run.ts";
 
-
 await main(systemPlatform);

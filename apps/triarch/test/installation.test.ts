@@ -1,23 +1,14 @@
-// The launcher, the units' text and shell completion.
-import { chmodSync, mkdirSync, symlinkSync } from "node:fs";
+// Default folders, the units' text and shell completion.
+import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { clusterPaths, defaultHostDataDir } from "@triarch/host-files";
 import { hasCommand, runCommand } from "@triarch/machine";
 import { systemPlatform } from "@triarch/platform";
-import { requireStartable } from "../bin/own-node.js";
 import { buildProgram } from "../src/cli/program.ts";
 import { serviceInstallCommand } from "../src/commands/service.ts";
 import { whatToTry } from "../src/commands/up.ts";
 import { completionScript } from "../src/output/completion.ts";
-
-t.test("the launcher names the package of a missing library", async (t) => {
-  const message = "node: error while loading shared libraries: libatomic.so.1: cannot open shared object file";
-  const node = join(t.testdir({ node: `#!/bin/sh\necho '${message}' >&2; exit 127\n` }), "node");
-  chmodSync(node, 0o755);
-  t.throws(() => requireStartable(node), /libatomic.so.1 is missing: run `apt-get install libatomic1`/);
-  t.doesNotThrow(() => requireStartable(process.execPath));
-});
 
 t.test("doctor checks the disk that a new host would use, unless there is a local cluster", async (t) => {
   const checkedDir = (): unknown =>

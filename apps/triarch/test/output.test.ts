@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { parse } from "yaml";
 import { printableJson, renderTable, version } from "@triarch/reporting";
@@ -29,7 +29,7 @@ t.test("no cell adds a row or reaches the terminal as a control", async (t) => {
     const table = renderTable(["A", "B"], [[cell, "b"]]);
     return table.split("\n").length === 2 && !hasControls(table);
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1 }));
+  await t.resolves(fc.assert(property, { seed: 1 }));
   t.equal(
     renderTable(["A", "B"], [[{ text: "x\n", colour: (cell) => `<${cell}>` }, "b"]]),
     "A         B\n<x\\u000a>   b",
@@ -42,7 +42,7 @@ t.test("JSON and YAML have no controls and keep their values", async (t) => {
     const read = [JSON.parse(json), parse(`${yaml}\n`, { version: "1.1" })] as Record<string, string>[];
     return !hasControls(json + yaml) && read.every((document) => document[key] === value);
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 500 }));
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 500 }));
 });
 
 t.test("--version is the package's version", async (t) => {

@@ -34,4 +34,3 @@ t.test("flattening preserves a string", async (t) => {
   for (const text of ["", "a", "ab", "\u{1f600}x", `long enough to be ${"kept".repeat(3)} in parts`])
     t.equal(flatText(text), text);
 });
-

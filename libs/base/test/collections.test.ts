@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { BoundedMap, Heap } from "../src/index.ts";
 
@@ -17,7 +17,7 @@ t.test("a heap agrees with a sorted array", async (t) => {
       return heap.items.length === model.size && heap.peek()?.rank === smallest?.rank;
     });
   });
-  t.equal(fc.check(agrees, { seed: 1 }).counterexample, null);
+  await t.resolves(fc.assert(agrees, { seed: 1 }));
 });
 
 t.test("a bounded map evicts its first key, and only setNewest reorders", async (t) => {

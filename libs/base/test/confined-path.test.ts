@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { confinedNames, confinedPath, PathError } from "@triarch/base";
 
@@ -15,7 +15,7 @@ t.test("an accepted path is below the root, in the form that node:path gives it"
       return error instanceof PathError && !isBelow;
     }
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 2000 }));
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 2000 }));
 });
 
 t.test("each rejection has a code", async (t) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { decodeText, parseDurationMs, parseGoDurationNanos } from "../src/index.ts";
 
@@ -9,7 +9,7 @@ t.test("every int64 survives Go's duration notation", async (t) => {
     const fraction = String(size % 10n ** 9n).padStart(9, "0");
     return parseGoDurationNanos(`${nanos < 0n ? "-" : ""}${seconds / 3600n}h${seconds % 3600n}.${fraction}s`) === nanos;
   });
-  t.equal(fc.check(roundTrip, { seed: 1 }).counterexample, null);
+  await t.resolves(fc.assert(roundTrip, { seed: 1 }));
   t.strictSame(["0", "+.5us", "1.µs"].map(parseGoDurationNanos), [0n, 500n, 1000n]);
   for (const bad of ["", "-", "5", ".s", "1d", "1s5", "1..2s", " 1s", "9223372036854775808ns"]) {
     t.equal(parseGoDurationNanos(bad), undefined, bad);

@@ -14,7 +14,7 @@ interface ModuleFile {
 
 /** @returns its read-only folder in Go's module cache */
 export async function downloadModule(module: string, scratch: string): Promise<string> {
-  if (!(await hasCommand("go", { platform }))) throw new Error("go is not on PATH: install Go 1.26 or later");
+  if (!(await hasCommand("go", { platform }))) throw new Error("go is not on PATH: install Go 1.27 or later");
   await go(scratch, "mod", "download", module);
   return (await go(scratch, "list", "-m", "-f", "{{.Dir}}", module)).trim();
 }

@@ -1,7 +1,5 @@
-// `triarch/testing`: a real Kubernetes API server for a test. This module runs on the caller's Node (18 or later);
-// the server is a child process, which exits when the caller does.
+// `triarch/testing`: a real Kubernetes API server for a test. The server is a child process, which exits when the caller does.
 import { fork, type ChildProcess } from "node:child_process";
-import { ownNode } from "../../bin/own-node.js";
 
 export interface TestApiServerOptions {
   /** Port on 127.0.0.1. Default: a free one. */
@@ -60,8 +58,7 @@ const logTailLength = 4_000;
 export async function startTestApiServer(options: TestApiServerOptions = {}): Promise<TestApiServer> {
   const program = new URL(import.meta.url.endsWith(".ts") ? "./test-server.ts" : "./test-server.js", import.meta.url);
   const child = fork(program, [JSON.stringify(options)], {
-    execPath: ownNode(),
-    // The test runner's loaders and flags are meant for its own Node.
+    // The test runner's loaders and flags are meant for its own process.
     execArgv: [],
     env: { ...process.env, NODE_OPTIONS: "" },
     stdio: ["ignore", "ignore", "pipe", "ipc"],

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import {
   grantedLbPool,
@@ -156,5 +156,5 @@ t.test("no edit takes another Service's port or address, and no port is given tw
       return areKept && new Set(all).size === all.length && !all.includes("192.0.2.10:6443/TCP");
     });
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 300 }));
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 300 }));
 });

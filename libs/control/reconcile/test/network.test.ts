@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { parseAddressPool, parseIpRange, subnetsOf, type IpRange, type Pod, type Service } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
@@ -28,7 +28,7 @@ t.test("a free subnet is the first that overlaps no range of any size", async (t
       freeSubnet(cluster, 27, taken) ===
       [...subnetsOf(cluster, 27)].find((cidr) => !taken.some((other) => overlap(range(cidr), other))),
   );
-  t.doesNotThrow(() => fc.assert(property, { seed: 1 }));
+  await t.resolves(fc.assert(property, { seed: 1 }));
 });
 
 t.test("a dual-stack Service has a slice per family, and Endpoints in its first family", async (t) => {

@@ -1,6 +1,12 @@
 import t from "tap";
 import type { Node, Pod, Taint } from "@triarch/apimachinery";
-import { notReadyConditions, planNodeHealth, planNodeTaints, planPodGarbage, planTaintEviction } from "@triarch/reconcile";
+import {
+  notReadyConditions,
+  planNodeHealth,
+  planNodeTaints,
+  planPodGarbage,
+  planTaintEviction,
+} from "@triarch/reconcile";
 
 const now = { ms: Date.UTC(2026, 0, 1), text: "2026-01-01T00:00:00Z" };
 const graceMs = 40_000;

@@ -76,7 +76,10 @@ t.test("eviction rates of a zone", async (t) => {
 
 t.test("Deployment revisions keep int64 precision", async (t) => {
   const ownerReferences = [{ apiVersion: "apps/v1", kind: "Deployment", name: "d", uid: "d", controller: true }];
-  const old = { metadata: { ownerReferences, annotations: { [revisionAnnotation]: "3546343826724305832" } }, spec: { selector: {} } };
+  const old = {
+    metadata: { ownerReferences, annotations: { [revisionAnnotation]: "3546343826724305832" } },
+    spec: { selector: {} },
+  };
   const deployment = { metadata: { uid: "d" }, spec: { selector: {}, template: { spec: { containers: [] } } } };
   t.strictSame(planDeployment(deployment, [old], { ms: 0, text: "" }).actions[0], {
     kind: "setRevision",

@@ -1,9 +1,9 @@
 // Compares the watch cache's ordered map with a plain map that is sorted on demand.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { ChunkedMap, chunkEntriesMax } from "../src/chunked-map.ts";
 
-t.test("random operations leave the same sorted entries as in a plain map", (t) => {
+t.test("random operations leave the same sorted entries as in a plain map", async (t) => {
   const keys = fc.integer({ min: 0, max: 3_000 }).map((n) => `key-${n.toString(36)}`);
   const action = fc.tuple(fc.constantFrom("set", "set", "set", "delete"), keys);
   const check = fc.property(fc.array(action, { minLength: 2_000, maxLength: 4_000 }), (actions) => {
@@ -21,8 +21,7 @@ t.test("random operations leave the same sorted entries as in a plain map", (t) 
     t.equal(map.size, plain.size);
     return [...plain].every(([key, value]) => map.get(key) === value) && map.get("absent") === undefined;
   });
-  fc.assert(check, { numRuns: 30 });
-  t.end();
+  await fc.assert(check, { numRuns: 30 });
 });
 
 for (const order of ["ascending", "descending"] as const) {

@@ -1,5 +1,5 @@
 // Finding an object's members in its bytes must agree with JSON.parse.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { memberOf, outlineOf } from "../src/json-members.ts";
 
@@ -9,10 +9,10 @@ const find = (text: string, name = '"labels"', start = 0): string | undefined =>
   return found === undefined ? undefined : Buffer.from(found).toString();
 };
 
-t.test("it finds what JSON.parse finds", (t) => {
+t.test("it finds what JSON.parse finds", async (t) => {
   const key = fc.oneof(fc.constantFrom("labels", "f:labels", "label", "labels2", 'la"bels', "\\labels"), fc.string());
   const object = fc.dictionary(key, fc.jsonValue());
-  fc.assert(
+  await fc.assert(
     fc.property(object, fc.constantFrom(0, 1), (members, indent) => {
       const found = find(JSON.stringify(members, undefined, indent));
       const wanted = Object.hasOwn(members, "labels") ? members["labels"] : undefined;
@@ -20,7 +20,6 @@ t.test("it finds what JSON.parse finds", (t) => {
     }),
     { numRuns: 500 },
   );
-  t.end();
 });
 
 t.test("examples", (t) => {
@@ -52,9 +51,9 @@ function outlined(value: Readonly<Record<string, unknown>>, depth = 0): object {
   return Object.fromEntries(kept.map(([key, member]) => [key, isObject(member) ? outlined(member, 1) : member]));
 }
 
-t.test("an outline contains only the scalars of the object and of its nested objects", (t) => {
+t.test("an outline contains only the scalars of the object and of its nested objects", async (t) => {
   const inner = fc.dictionary(fc.string(), fc.oneof(fc.jsonValue(), fc.string()));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.dictionary(fc.string(), fc.oneof(fc.jsonValue(), inner)),
       fc.constantFrom(0, 1),
@@ -69,5 +68,4 @@ t.test("an outline contains only the scalars of the object and of its nested obj
   for (const text of ["", "[1]", '{"a":', '{"a":{"b":1}', '{"a":1 "b":2}', '{"a":[}']) {
     t.throws(() => outlineOf(bytesOf(text)), Error, text);
   }
-  t.end();
 });

@@ -1,5 +1,5 @@
 // Stored metadata must equal the output of JSON.stringify, even if objects share their managed fields.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import type { JsonObject, JsonValue } from "@triarch/apimachinery";
 import { metadataText } from "../src/metadata-text.ts";
@@ -19,8 +19,8 @@ const metadata = fc.record(
   { requiredKeys: [] },
 ) as fc.Arbitrary<JsonObject>;
 
-t.test("the text equals that of JSON.stringify, without the resourceVersion", (t) => {
-  fc.assert(
+t.test("the text equals that of JSON.stringify, without the resourceVersion", async (t) => {
+  await fc.assert(
     fc.property(metadata, (given) => {
       const { resourceVersion: _, ...stored } = given;
       const wanted = JSON.parse(JSON.stringify(stored)) as JsonValue;
@@ -29,7 +29,6 @@ t.test("the text equals that of JSON.stringify, without the resourceVersion", (t
     }),
     { numRuns: 300 },
   );
-  t.end();
 });
 
 t.test("managed fields come last, as Go writes them", (t) => {

@@ -1,6 +1,6 @@
 // Fuzzes the decoders of untrusted input. Each must accept the input or throw its own error type, and none may hang.
 // The seed is printed, and SEED=... repeats the run.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { concatBytes, seededRng, utf8 } from "@triarch/base";
 import {
@@ -56,7 +56,7 @@ t.comment(`seed ${seed}`);
 
 t.test("JSON documents", async (t) => {
   const letters = ["{", "}", "[", "]", '"', ":", ",", "null", "1e999", "-", "\\u0000", "__proto__", " ", '"metadata"'];
-  fc.assert(
+  await fc.assert(
     fc.property(changed(JSON.stringify(pod), letters), (text) => {
       const parsed = readOrReject(() => parseJson(text, { findDuplicates: true }), JsonSyntaxError);
       const value = parsed?.value;
@@ -71,7 +71,7 @@ t.test("JSON documents", async (t) => {
 t.test("protobuf bodies", async (t) => {
   const body = encodeProtobuf("v1", "Pod", readStructure(podType, pod).object);
   const edit = fc.tuple(fc.nat(body.length), fc.nat(6), fc.uint8Array({ maxLength: 4 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 5 }), (edits) => {
       const bytes = edits.reduce(
         (now, [at, taken, put]) => concatBytes([now.subarray(0, at), put, now.subarray(at + taken)]),
@@ -81,7 +81,7 @@ t.test("protobuf bodies", async (t) => {
     }),
     runs,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       readOrReject(() => decodeProtobuf(concatBytes([utf8("k8s\0"), bytes])), ProtobufError);
     }),
@@ -106,7 +106,7 @@ t.test("patches", async (t) => {
   const value = fc.jsonValue({ maxDepth: 3 }) as fc.Arbitrary<JsonValue>;
   const op = fc.constantFrom("add", "remove", "replace", "move", "copy", "test", "other");
   const operation = fc.record({ op, path: pointer, from: pointer, value }, { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.array(operation, { maxLength: 8 }), value), (patch) => {
       readOrReject(() => applyJsonPatch(pod, patch), PatchError);
     }),
@@ -134,7 +134,7 @@ t.test("patches", async (t) => {
     ),
   })).node;
   const known = new Set(typeNames());
-  fc.assert(
+  await fc.assert(
     fc.property(tree, (patch) => {
       readOrReject(() => applyMergePatch(pod, patch), PatchError);
       const lookup = (name: string) => (known.has(name) ? fieldSchema(name) : undefined);
@@ -148,7 +148,7 @@ t.test("patches", async (t) => {
 
 t.test("selectors and quantities", async (t) => {
   const label = ["=", "==", "!=", "!", "(", ")", ",", " in ", " notin ", "a", "b/c", ">", "<", "1", " ", "\\", "é"];
-  fc.assert(
+  await fc.assert(
     fc.property(changed("a=b,c in (d,e),!f,g notin (h)", label), (text) => {
       const selector = readOrReject(() => parseLabelSelector(text), SelectorError);
       if (selector === undefined) return;
@@ -158,13 +158,13 @@ t.test("selectors and quantities", async (t) => {
     }),
     runs,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(changed("metadata.name=a,metadata.namespace!=b", [...label, "metadata.name"]), (text) => {
       readOrReject(() => parseFieldSelector(text).matches({ "metadata.name": "a" }), SelectorError);
     }),
     runs,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(changed("1500.25Mi", [..."0123456789.+-eEnumkMGTPKi", "e999", "99999999999999999999"]), (text) => {
       const quantity = readOrReject(() => parseQuantity(text), QuantityError);
       if (quantity === undefined) return;

@@ -1,5 +1,13 @@
 import t from "tap";
-import { findResource, shouldDeleteDuringUpdate, namespaceFinalize, planDeletion, qosClass, type ResourceInfo, strategyFor } from "@triarch/api";
+import {
+  findResource,
+  shouldDeleteDuringUpdate,
+  namespaceFinalize,
+  planDeletion,
+  qosClass,
+  type ResourceInfo,
+  strategyFor,
+} from "@triarch/api";
 import { deepCopy, type JsonObject, type MutableObject, timeText } from "@triarch/apimachinery";
 import { create, nowMs, update } from "./strategy-server.ts";
 

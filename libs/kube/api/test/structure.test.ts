@@ -1,5 +1,5 @@
 import t from "tap";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   checkStructure,
   decodingErrorText,
@@ -232,7 +232,7 @@ t.test("the scanner accepts exactly what JSON.parse accepts", async (t) => {
       return false;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => accepts(() => JSON.parse(text)) === accepts(() => scanJson(text, true))),
     { numRuns: 2000 },
   );

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { addressBits, containsAddress, formatIp, isIpv4, isIpv6, parseIpRange, subnetsOf } from "../src/net/ip.ts";
 
@@ -7,7 +7,7 @@ t.test("validity and canonical form agree with Node's", async (t) => {
   const pieces = fc.array(fc.constantFrom(":", "::", "1:", "0:", "ffff:", "1", "00001", "1.2.3.4", ".", "01"), {
     maxLength: 12,
   });
-  const inputs = fc.sample(
+  const inputs = await fc.sample(
     fc.oneof(
       fc.ipV4Extended(),
       fc.ipV6(),

@@ -1,5 +1,5 @@
 // re2js has no step budget, so it cannot enforce CEL's cost limit. It is the oracle for our engine instead.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RE2JS } from "re2js";
 import t from "tap";
 import { findPattern, matchesPattern, patternProblem } from "../src/patterns.ts";
@@ -44,7 +44,7 @@ t.test("validity, matching and the first match agree with RE2", async (t) => {
       ? `${matchesPattern(pattern, input)} ${findPattern(pattern, input, 1).join()}`
       : "invalid";
   t.strictSame(
-    fc.sample(cases, { seed: 1, numRuns: 3_000 }).filter((pair) => ours(...pair) !== oracle(...pair)),
+    (await fc.sample(cases, { seed: 1, numRuns: 3_000 })).filter((pair) => ours(...pair) !== oracle(...pair)),
     [],
   );
 });

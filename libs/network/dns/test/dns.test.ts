@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { connect } from "node:net";
 import packet from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import type { EndpointSlice, ServiceSpec } from "@triarch/apimachinery";
 import { seededRng } from "@triarch/base";
@@ -141,7 +141,7 @@ t.test("a name that DNS cannot carry never corrupts a response", async (t) => {
   const names = fc.array(label, { minLength: 1, maxLength: 6 }).map((labels) => `${labels.join(".")}.test`);
   const query = packet.encode({ questions: [{ type: "SRV", name: "q.test" }] });
   const outcomes = new Set<number>();
-  const property = fc.asyncProperty(names, async (name) => {
+  const property = fc.property(names, async (name) => {
     const answers: packet.Answer[] = [
       { type: "CNAME", name: "q.test", data: name },
       { type: "SRV", name: "q.test", data: { target: name, port: 1 } },
@@ -178,7 +178,10 @@ t.test("a TCP client that never completes a query is disconnected", { timeout: 2
 t.test("damaged queries do not stop the server", async (t) => {
   await using socket = createSocket("udp4");
   const query = packet.encode({ questions: [{ type: "A", name: svc("web") }] });
-  for (const [offset, byte] of fc.sample(fc.tuple(fc.nat(query.length - 1), fc.nat(255)), { seed: 1, numRuns: 100 })) {
+  for (const [offset, byte] of await fc.sample(fc.tuple(fc.nat(query.length - 1), fc.nat(255)), {
+    seed: 1,
+    numRuns: 100,
+  })) {
     await new Promise((resolve) => socket.send(query.with(offset, byte), server.port, host, resolve));
   }
   t.same(await dns().resolve4(svc("web")), ["10.96.0.7"]);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { ForwardingConfigError, parseForwardingConfig, serversFor } from "@triarch/dns";
 
@@ -41,5 +41,5 @@ t.test("any JSON is accepted or rejected with the module's error", async (t) => 
       return error instanceof ForwardingConfigError;
     }
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 300 }));
+  await t.resolves(fc.assert(property, { seed: 1, numRuns: 300 }));
 });

@@ -1,14 +1,7 @@
 // The WireGuard device, through `ip` and `wg`. A device that already has our name is used as it is, so a program such as
 // wireguard-go can stand in for the kernel's module.
 import type { Link } from "@triarch/cni";
-import {
-  CommandError,
-  hostNames,
-  outputOf,
-  runCommand,
-  tryCommand,
-  type CommandResult,
-} from "@triarch/machine";
+import { CommandError, hostNames, outputOf, runCommand, tryCommand, type CommandResult } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { DevicePeer } from "./mesh-plan.ts";
 

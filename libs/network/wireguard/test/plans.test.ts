@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { parseWireGuardRecord } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
@@ -90,7 +90,7 @@ t.test("no address has two owners, and a later claim displaces nobody", async (t
       earlier.every((kept) => links.some((link) => link.member === kept))
     );
   });
-  t.doesNotThrow(() => fc.assert(property, seeded));
+  await t.resolves(fc.assert(property, seeded));
 });
 
 t.test("while the setting is on, nothing that peers show brings plain text back", async (t) => {
@@ -112,7 +112,7 @@ t.test("while the setting is on, nothing that peers show brings plain text back"
       return plainAddresses.join() === expected.join();
     });
   });
-  t.doesNotThrow(() => fc.assert(property, seeded));
+  await t.resolves(fc.assert(property, seeded));
 });
 
 t.test("a pair leaves the tunnel only when both Hosts show it", async (t) => {

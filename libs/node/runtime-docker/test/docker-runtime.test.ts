@@ -4,14 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import t from "tap";
-import {
-  dockerClient,
-  dockerVersion,
-  ensureLocalImage,
-  hasCommand,
-  runCommand,
-  tryCommand,
-} from "@triarch/machine";
+import { dockerClient, dockerVersion, ensureLocalImage, hasCommand, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 
 const session = fileURLToPath(new URL("./support/inside-node.ts", import.meta.url));

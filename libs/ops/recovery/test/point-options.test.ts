@@ -1,5 +1,5 @@
 /// <reference lib="esnext.temporal" />
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { parseTime } from "../src/source/point-options.ts";
 
@@ -69,5 +69,5 @@ t.test("every time survives the formats of file names, date, PostgreSQL and Go",
       String(seconds),
     ].every((text) => parseTime(text, now).atMs === seconds * 1000);
   });
-  t.equal(fc.check(roundTrip, { seed: 1, numRuns: 500 }).counterexample, null);
+  await t.resolves(fc.assert(roundTrip, { seed: 1, numRuns: 500 }));
 });

@@ -99,12 +99,12 @@ t.test(
     await etcd.stop();
 
     const restored = await restoreMember(platform, {
-        file,
-        dataDir: join(root, "ours"),
-        members,
-        clusterToken: "one",
-        bumpRevision: 0,
-      });
+      file,
+      dataDir: join(root, "ours"),
+      members,
+      clusterToken: "one",
+      bumpRevision: 0,
+    });
     const store = await open(join(root, "ours"));
     t.match(await store.server.hashKv({ revision: restored.revision }), theirs);
     t.equal(utf8Text((await store.server.range({ key: utf8("/again") })).kvs[0]?.value ?? utf8("")), "4");

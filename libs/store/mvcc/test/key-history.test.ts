@@ -1,7 +1,7 @@
 // One key's history against a plain list of its changes, and what a key costs in memory.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { KeyHistory, type KeyVersion } from "../src/key-history.ts";
 import { KeyIndex } from "../src/key-index.ts";
@@ -16,7 +16,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("compact"), back: fc.nat(4) }) },
 );
 
-t.test("a history matches a plain list of its changes, with compactions and when rebuilt from rows", (t) => {
+t.test("a history matches a plain list of its changes, with compactions and when rebuilt from rows", async (t) => {
   let looked = 0;
   const property = fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
     const history = new KeyHistory("k");
@@ -66,9 +66,8 @@ t.test("a history matches a plain list of its changes, with compactions and when
       }
     }
   });
-  fc.assert(property, { numRuns: 2_000 }); // prints the seed of a failure
+  await fc.assert(property, { numRuns: 2_000 }); // prints the seed of a failure
   t.ok(looked > 10_000, `${looked} reads compared`);
-  t.end();
 });
 
 /**

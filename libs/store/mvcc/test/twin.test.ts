@@ -1,6 +1,6 @@
 // Compares random histories with the reference model: reads at every revision, watches from every revision, compactions
 // in progress, late persistence, and reopening from the rows.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { utf8, utf8Text } from "@triarch/base";
 import { RangeRequest, type Event } from "@triarch/etcd-proto";
@@ -119,7 +119,7 @@ const show = (row: object | undefined): unknown =>
 
 t.test("random histories agree with the reference model", async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(command, { maxLength: 100, size: "max" }),
       fc.array(range, { maxLength: 6 }),
       fc.constantFrom(0, 1, 1_000),

@@ -1,6 +1,6 @@
 // Checks the quorum arithmetic against references that try every subset of members. A failure prints its seed and path.
 import { strictEqual } from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { assertDefined } from "@triarch/base";
 import { emptyConfState } from "../src/index.ts";
@@ -14,8 +14,8 @@ type Vote = boolean | undefined;
 const runs = { numRuns: 300 };
 
 /** A failure reports the seed, the path and the smallest counterexample found. */
-function holds<T>(t: { pass(text: string): unknown }, property: fc.IPropertyWithHooks<T>): void {
-  fc.assert(property, runs);
+async function holds<T>(t: { pass(text: string): unknown }, property: fc.Property<T>): Promise<void> {
+  await fc.assert(property, runs);
   t.pass(`${runs.numRuns} cases`);
 }
 
@@ -52,27 +52,27 @@ function slowVote(decides: (given: readonly Vote[]) => boolean, given: readonly 
 }
 
 t.test("one majority", async (t) => {
-  holds(
+  await holds(
     t,
     fc.property(acks, (acked) => {
       strictEqual(majorityCommitted([...acked]), slowCommitted(acked), `acknowledged ${acked.join()}`);
     }),
   );
-  holds(
+  await holds(
     t,
     fc.property(votes, (given) => strictEqual(majorityVote(given), slowVote(wins, given), given.join())),
   );
 });
 
 t.test("two majorities", async (t) => {
-  holds(
+  await holds(
     t,
     fc.property(acks, acks, (incoming, outgoing) => {
       const expected = Math.min(slowCommitted(incoming), slowCommitted(outgoing));
       strictEqual(jointCommitted([...incoming], [...outgoing]), expected, `${incoming.join()} and ${outgoing.join()}`);
     }),
   );
-  holds(
+  await holds(
     t,
     fc.property(votes, votes, (incoming, outgoing) => {
       const both = (given: readonly Vote[]): boolean =>
@@ -123,7 +123,7 @@ function idsWhere(holds: (i: number) => boolean): ReadonlySet<MemberId> {
 }
 
 t.test("a tracker counts only the voters of its configuration", async (t) => {
-  holds(
+  await holds(
     t,
     fc.property(cluster, ({ confState, acked, given }) => {
       const tracker = new ProgressTracker({ inflightMsgsMax: 1, inflightBytesMax: 1 });

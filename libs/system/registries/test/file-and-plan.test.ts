@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { ConfigFileError, readUserFile } from "@triarch/config-file";
 import { createCa } from "@triarch/pki";
@@ -107,7 +107,7 @@ t.test("the packed file is complete, and the same however it was saved", async (
 
 t.test("a typing error never crashes the parser or shows a secret", async (t) => {
   const edits = fc.tuple(fc.nat(sample.length), fc.nat(1), fc.constantFrom("", " ", "\n", ":", '"', "[", "*", "\t"));
-  const property = fc.asyncProperty(edits, ([offset, removed, inserted]) =>
+  const property = fc.property(edits, ([offset, removed, inserted]) =>
     parse(sample.slice(0, offset) + inserted + sample.slice(offset + removed)).then(
       () => true,
       (error: unknown) => error instanceof ConfigFileError && !error.message.includes("SECRET"),
@@ -119,7 +119,7 @@ t.test("a typing error never crashes the parser or shows a secret", async (t) =>
 t.test("each source has the credentials of its own host, and the image's registry comes last", async (t) => {
   const host = fc.constantFrom("a.test", "a.test:5000", "b.a.test", "a.test.evil", "[2001:db8::1]:5000");
   const mirrors = fc.dictionary(fc.oneof(host, fc.constant("*")), fc.record({ endpoint: fc.array(host) }));
-  const property = fc.asyncProperty(mirrors, fc.array(host), host, async (mirrors, withAuth, wanted) => {
+  const property = fc.property(mirrors, fc.array(host), host, async (mirrors, withAuth, wanted) => {
     const configs = Object.fromEntries(withAuth.map((username) => [username, { auth: { username } }]));
     const plan = planPull(await parse(JSON.stringify({ mirrors, configs })), `${wanted}/app`);
     if (plan === undefined) return !withAuth.includes(wanted);

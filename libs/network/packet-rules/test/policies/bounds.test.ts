@@ -1,6 +1,6 @@
 // Plans against an obvious evaluation of the same policies, and the bounds on their size.
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import {
   containsAddress,
@@ -155,7 +155,7 @@ t.test("the rules allow exactly what the policies allow", async (t) => {
     const planned = plan(policies);
     return planned.problems.length === 0 && packets.every((p) => passes(planned, p) === isAllowed(policies, p));
   });
-  t.doesNotThrow(() => fc.assert(property, { seed: 10, numRuns: 100 }));
+  await t.resolves(fc.assert(property, { seed: 10, numRuns: 100 }));
 });
 
 t.test("at a limit, only the reported policies stop allowing traffic", async (t) => {
@@ -170,7 +170,7 @@ t.test("at a limit, only the reported policies stop allowing traffic", async (t)
     const agrees = packets.every((packet) => passes(planned, packet) === isAllowed(policies, packet, ignored));
     return agrees && planned.rules.length <= limits.nodeRulesMax + overhead;
   });
-  fc.assert(property, { seed: 10, numRuns: 100 });
+  await fc.assert(property, { seed: 10, numRuns: 100 });
   t.ok(limited > 10 && limited < 90, `${limited} of 100 sets reach a limit`);
 });
 

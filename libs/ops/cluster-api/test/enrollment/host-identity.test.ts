@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import t from "tap";
 import { namesOverlap, requireFreeIdentity, type HostIdentity } from "../../src/enrollment/host-identity.ts";
 
@@ -71,5 +71,5 @@ t.test("all spellings of an IPv4 address overlap, and no two addresses do", asyn
         spellings(b).every((right) => namesOverlap(left, right) === (a === b)),
     ),
   );
-  t.doesNotThrow(() => fc.assert(property, { seed: 1 }));
+  await t.resolves(fc.assert(property, { seed: 1 }));
 });

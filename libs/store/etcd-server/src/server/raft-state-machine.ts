@@ -1,11 +1,6 @@
 import type { Platform } from "@triarch/platform";
 import type { ConfState, Entry } from "@triarch/raft";
-import type {
-  LogPosition,
-  OutgoingSnapshot,
-  SnapshotMeta,
-  StateMachine as RaftStateMachine,
-} from "@triarch/raft-node";
+import type { LogPosition, OutgoingSnapshot, SnapshotMeta, StateMachine as RaftStateMachine } from "@triarch/raft-node";
 import type { Logger } from "@triarch/telemetry";
 import type { IndexSaver } from "../saved-index/index-saver.ts";
 import type { CompactionRunner } from "./compaction-runner.ts";

@@ -68,10 +68,7 @@ export interface RestoreResult {
  * @throws BboltError if the file is corrupt or not a snapshot
  * @throws Error if the directory already holds a member
  */
-export async function restoreMember(
-  platform: Platform,
-  options: RestoreMemberOptions,
-): Promise<RestoreResult> {
+export async function restoreMember(platform: Platform, options: RestoreMemberOptions): Promise<RestoreResult> {
   const dir = memberDataDir(options.dataDir);
   if (platform.files.existsSync(dir.root)) {
     throw new Error(`${dir.root} holds a member already; move it aside or choose another data directory`);

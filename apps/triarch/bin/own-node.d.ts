@@ -1,2 +1,0 @@
-export function ownNode(): string;
-export function requireStartable(node: string): void;
