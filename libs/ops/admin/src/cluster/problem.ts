@@ -1,5 +1,13 @@
 // A problem that `triarch status` reports.
 
+export type ProblemSubject =
+  | "quorum"
+  /** Their destination, for objects and volumes alike. */
+  | "backups"
+  | `machine/${string}`
+  | `addon/${string}`
+  | `${"claim" | "workload" | "secret"}/${string}/${string}`;
+
 export interface StatusProblem {
   readonly code:
     | "notRunning"
@@ -47,6 +55,11 @@ export interface StatusProblem {
     | "volumeStandbyMissing"
     | "volumeStandbyBehind"
     | "volumeSetAside";
+  /**
+   * What has failed. The symptoms of one failure share it, so that they make one notification: a lost machine is the
+   * subject of its member, its node and the workloads that wait for it. Absent if the code says it all.
+   */
+  readonly subject?: ProblemSubject;
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */
   readonly remedy?: string;
