@@ -115,16 +115,15 @@ t.test("a missing kernel module stops a worker", async (t) => {
 });
 
 t.test("status explains lost quorum and disk problems", async (t) => {
+  const messages = (members: Parameters<typeof memberProblems>[0]) =>
+    memberProblems(members).map(({ message }) => message);
   const full = { name: "m2", role: "unreachable", errors: ["etcdserver: no data: disk full: 0 B free"] } as const;
   const slow = { name: "m3", role: "follower", errors: ["disk slow: 300 ms"] } as const;
-  t.match(memberProblems([{ name: "m1", role: "leader", errors: [] }, full, slow]), [
-    /^m2: disk full/,
-    /^m3: disk slow/,
-  ]);
+  t.match(messages([{ name: "m1", role: "leader", errors: [] }, full, slow]), [/^m2: disk full/, /^m3: disk slow/]);
   const atQuota = { name: "m1", role: "leader", errors: ["memberID:1 alarm:NOSPACE"] } as const;
-  t.match(memberProblems([atQuota]), [/^NOSPACE: .*Delete objects or namespaces.*--quota-backend-bytes/]);
-  t.match(memberProblems([{ ...full, name: "m1" }, full, slow])[0], /^quorum is lost: 1 of 3 .* m1, m2/);
-  t.match(memberProblems([{ ...slow, name: "m1" }, full, slow])[0], /^no leader/);
+  t.match(messages([atQuota]), [/^NOSPACE: .*Delete objects or namespaces.*--quota-backend-bytes/]);
+  t.match(messages([{ ...full, name: "m1" }, full, slow])[0], /^quorum is lost: 1 of 3 .* m1, m2/);
+  t.match(messages([{ ...slow, name: "m1" }, full, slow])[0], /^no leader/);
 });
 
 t.test("a log rotates while its writer keeps it open", async (t) => {

@@ -62,7 +62,7 @@ const held = (...keys: RotatedKey[]): Partial<StatusFacts> => ({
 });
 const healthy: StatusFacts = {
   nowMs,
-  machine: { root: "/data", command: "server", isSupervised: true, processes: [], overdueCertificates: 0 },
+  machine: { name: "s1", root: "/data", command: "server", isSupervised: true, processes: [], overdueCertificates: 0 },
   members: members("leader", "follower", "follower"),
   reports: names.map((name) => report(name)),
   api,
@@ -191,8 +191,48 @@ for (const [name, [change, ...expected]] of Object.entries(cases)) {
     );
     t.equal(lines.length, expected.length, lines.join("\n"));
     t.match(lines, expected);
+    for (const { code, subject } of clusterProblems({ ...healthy, ...change })) t.ok(subject, `${code} has a subject`);
   });
 }
+
+const subjectsOf = (change: Partial<StatusFacts>) => [
+  ...new Set(clusterProblems({ ...healthy, ...change }).map(({ subject }) => subject)),
+];
+
+t.test("the symptoms of a lost machine have one subject", async (t) => {
+  const unreached = "s1-proxy: cannot reach the pods of s3: the VXLAN tunnel carries nothing";
+  const failover = { stage: "Blocked", message: "db-0 waits", isBlocked: true };
+  const nodes = [
+    { ...node, name: "s1", ready: true, unfenceable: "it lacks witnesses" },
+    { ...node, name: "s3", failover },
+  ];
+  const lost = {
+    members: members("leader", "follower", "unreachable"),
+    reports: [report("s1", { problems: [unreached] }), report("s2")],
+    api: { ...rollout("Progressing").api, nodes },
+  };
+  t.strictSame(
+    clusterProblems({ ...healthy, ...lost }).map(({ code }) => code),
+    ["member", "hostFailing", "nodeNotReady", "podsWaiting", "nodeUnfenceable", "rolloutStuck"],
+  );
+  t.strictSame(subjectsOf(lost), ["machine/s3"]);
+});
+
+t.test("a host that reaches no other node's pods is the subject itself", async (t) => {
+  for (const problem of [
+    "cannot reach the pods of s1, s2: the VXLAN",
+    "cannot reach the pods of s1: this host has no route",
+  ])
+    t.strictSame(subjectsOf(third({ problems: [problem] })), ["machine/s3"]);
+});
+
+t.test("the symptoms of a lost quorum, and of a dead bucket, have one subject each", async (t) => {
+  const reports = [report("s1", { problems: ["s1-scheduler keeps exiting"] })];
+  t.strictSame(subjectsOf({ members: members("follower", "unreachable", "unreachable"), reports, api: undefined }), [
+    "quorum",
+  ]);
+  t.strictSame(subjectsOf(backup(3 * hourMs, { error: "connection refused" })), ["backups"]);
+});
 
 t.test("tolerated failures", async (t) => {
   const tolerated = (...roles: MemberStatus["role"][]) => toleratedFailures({ ...healthy, members: members(...roles) });

@@ -8,6 +8,7 @@ const divergenceShownMs = 24 * 3_600_000;
 export function sharingProblems(destinations: readonly DestinationRecord[]): StatusProblem[] {
   return byLocation(destinations, ({ runningHistories }) => runningHistories).map(({ location, ids }) => ({
     code: "backupShared",
+    subject: "backups",
     message: `another running cluster with this cluster's id writes to ${location} (history ${ids}), such as a clone or a rebuild`,
     remedy:
       "stop one of the two, or give it another destination; make test copies with `triarch snapshot restore --copy`",

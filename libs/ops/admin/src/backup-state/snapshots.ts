@@ -133,29 +133,44 @@ export function backupProblems({
   const problems = sharingProblems(destinations);
   if (last.error !== undefined) {
     const message = `the last scheduled snapshot failed on ${last.member}: ${last.error}`;
-    problems.push({ code: "backupFailed", message, remedy });
+    problems.push({ code: "backupFailed", subject: "backups", message, remedy });
   }
   if (last.goodAtMs !== undefined && ageMs > 2 * schedule.intervalMs + graceMs) {
     const message = `the last good snapshot is ${durationText(ageMs)} old, and one is due every ${durationText(schedule.intervalMs)}`;
-    problems.push({ code: "backupStale", message, remedy });
+    problems.push({ code: "backupStale", subject: "backups", message, remedy });
   }
   if (ageMs < -clockSkewMsMax) {
     const message = `the last snapshot is dated ${durationText(-ageMs)} in the future`;
-    problems.push({ code: "backupStale", message, remedy: `check the clocks; ${remedy}` });
+    problems.push({ code: "backupStale", subject: "backups", message, remedy: `check the clocks; ${remedy}` });
   }
   for (const { member, location, error, failingSinceMs } of destinations) {
     if (error === undefined || error === last.error) continue;
     const since = failingSinceMs === undefined ? "" : ` since ${time(failingSinceMs)}`;
     const message = `backups from ${member} to ${location} are failing${since}: ${error}`;
-    problems.push({ code: "backupFailed", message, remedy: "correct the cause; they continue by themselves" });
+    problems.push({
+      code: "backupFailed",
+      subject: "backups",
+      message,
+      remedy: "correct the cause; they continue by themselves",
+    });
   }
   if (gap !== undefined && nowMs - gap.untilMs < gapShownMs) {
     const message = `${gap.location}${gap.member === undefined ? "" : ` on ${gap.member}`} has a gap: no point between ${time(gap.fromMs)} and ${time(gap.untilMs)} can be restored from it`;
-    problems.push({ code: "backupGap", message, remedy: "`triarch snapshot list` shows the restorable windows" });
+    problems.push({
+      code: "backupGap",
+      subject: "backups",
+      message,
+      remedy: "`triarch snapshot list` shows the restorable windows",
+    });
   }
   if (drill?.passed === false) {
     const message = `the restore drill of ${time(drill.atMs)} failed: ${drill.detail}`;
-    problems.push({ code: "drillFailed", message, remedy: "repeat it with `triarch drill run point-in-time-restore`" });
+    problems.push({
+      code: "drillFailed",
+      subject: "backups",
+      message,
+      remedy: "repeat it with `triarch drill run point-in-time-restore`",
+    });
   }
   return problems;
 }

@@ -4,6 +4,19 @@ export type ProblemSubject =
   | "quorum"
   /** Their destination, for objects and volumes alike. */
   | "backups"
+  /** A part of the status is unknown, so the absence of other problems proves nothing. */
+  | "status"
+  /** Its quota, or a split. */
+  | "store"
+  | "keys"
+  | "settings"
+  | "upgrade"
+  | "zones"
+  | "manifests"
+  | "virtualIp"
+  | "nodeFailover"
+  /** Claims that are only counted, because there are too many to name. */
+  | "volumes"
   | `machine/${string}`
   | `addon/${string}`
   | `${"claim" | "workload" | "secret"}/${string}/${string}`;
@@ -57,12 +70,18 @@ export interface StatusProblem {
     | "volumeSetAside";
   /**
    * What has failed. The symptoms of one failure share it, so that they make one notification: a lost machine is the
-   * subject of its member, its node and the workloads that wait for it. Absent if the code says it all.
+   * subject of its member, its node and the workloads that wait for it. Every problem of `status` has one.
    */
   readonly subject?: ProblemSubject;
   readonly message: string;
   /** Absent where the message, which then comes from a host or a member, includes it. */
   readonly remedy?: string;
+}
+
+/** @param claim `NAMESPACE/NAME` */
+export function claimSubject(claim: string): ProblemSubject {
+  const [namespace, name] = claim.split("/");
+  return `claim/${namespace}/${name}`;
 }
 
 export function problemLine({ message, remedy }: StatusProblem): string {

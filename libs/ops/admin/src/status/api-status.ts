@@ -93,10 +93,16 @@ export async function readApiStatus(platform: Platform, client: KubeClient): Pro
     ]),
     readVolumes(client, nodes).catch((error: unknown) => ({
       listing: undefined,
-      problems: [{ code: "readFailed" as const, message: `cannot read the PersistentVolumes: ${messageOf(error)}` }],
+      problems: [
+        {
+          code: "readFailed" as const,
+          subject: "status" as const,
+          message: `cannot read the PersistentVolumes: ${messageOf(error)}`,
+        },
+      ],
     })),
     readKeptMachines(client).catch((error: unknown): StatusProblem[] => [
-      { code: "readFailed", message: `cannot read the NodePools: ${messageOf(error)}` },
+      { code: "readFailed", subject: "status", message: `cannot read the NodePools: ${messageOf(error)}` },
     ]),
     readServedRelease(client),
   ]);

@@ -52,18 +52,26 @@ export function holdersOf({ leases, nodes, nodeLeases }: Objects, nowMs: number)
 /** The pods that a silent node with a Node holds are in that Node's condition. */
 export function awaitedMachineProblems(holders: readonly Holder[]): readonly StatusProblem[] {
   return holders.flatMap(({ record: { node, pods, unknown }, hasNode, isResponding }): StatusProblem[] => {
+    const subject = `machine/${node}` as const;
     const statement = `make sure that the machine is off, then run \`triarch host confirm-off ${node}\``;
     if (unknown !== undefined) {
       const message = `${node} has not reported its pods since the cluster was restored, so no pod of a StatefulSet or with a single-writer claim starts`;
       const pending = "wait until it has stopped the pods that the restore has undone, and upgrade it if it runs 0.6";
-      if (isResponding) return [{ code: "machineAwaited", message, remedy: pending }];
+      if (isResponding) return [{ code: "machineAwaited", subject, message, remedy: pending }];
       const lost = unknown.mayBeLost && hasNode ? `\`kubectl delete node ${node}\` if it is gone for good` : statement;
       return [
-        { code: "machineAwaited", message, remedy: `start triarch there and let it reach the servers, or ${lost}` },
+        {
+          code: "machineAwaited",
+          subject,
+          message,
+          remedy: `start triarch there and let it reach the servers, or ${lost}`,
+        },
       ];
     }
     if (hasNode) return [];
     const message = `${node} was removed, but ${listedNames(pods.map(podKeyOf))} may still run there, so no successor starts`;
-    return [{ code: "machineAwaited", message, remedy: `start triarch there, which stops them, or ${statement}` }];
+    return [
+      { code: "machineAwaited", subject, message, remedy: `start triarch there, which stops them, or ${statement}` },
+    ];
   });
 }

@@ -229,11 +229,21 @@ async function machineFacts(platform: Platform, directory: SupervisedDirectory):
   const overdue = (await certificateStates(topologyOf(directory), nowMs, { platform })).filter(
     ({ state, renewsAtMs }) => state === "expired" || (state === "due" && nowMs > renewsAtMs + graceMs),
   );
+  const { servers, workers } = topologyOf(directory);
+  const hosts = new Map([
+    ...servers.flatMap(({ name, process, scheduler, controllerManager }) =>
+      [process, scheduler.process, controllerManager.process].map((own) => [own, name] as const),
+    ),
+    ...workers.flatMap(({ name, kubelet, proxy }) => [kubelet, proxy].map(({ process }) => [process, name] as const)),
+  ]);
   return {
+    name: directory.kind === "local" ? "local" : directory.spec.name,
     root: directory.paths.root,
     command: startCommands[directory.kind],
     isSupervised: supervised !== undefined,
-    processes: supervised ?? orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 })),
+    processes:
+      supervised?.map((process) => ({ ...process, host: hosts.get(process.name) })) ??
+      orphans.map(({ name, pid }) => ({ name, pid, state: "running", restarts: 0 })),
     overdueCertificates: overdue.length,
   };
 }

@@ -1,7 +1,7 @@
 // The problems of the volumes' pools, points, saved copies and restores. Pure.
 import type { VolumeProblemCode } from "@triarch/apimachinery";
 import { durationText } from "@triarch/reporting";
-import type { StatusProblem } from "../cluster/problem.ts";
+import { claimSubject, type ProblemSubject, type StatusProblem } from "../cluster/problem.ts";
 import type { ClaimFacts, LocalClaim } from "../volumes/claim-facts.ts";
 import { firstCopyGraceMs, namesText, restorableCopyOf } from "./volume-coverage.ts";
 
@@ -9,6 +9,8 @@ interface Finding {
   readonly code: keyof typeof remedies;
   /** What follows the claims' names. */
   readonly text: string;
+  /** What has failed: the destination, the claim's node, or only the claim. */
+  readonly cause: "backups" | "node" | "claim";
 }
 
 /** Further lines with one code are only counted. */
@@ -25,10 +27,10 @@ const remedies = {
 } satisfies Partial<Record<StatusProblem["code"], (claim: string) => string>>;
 
 const reported: Readonly<Partial<Record<VolumeProblemCode, Finding>>> = {
-  poolUnavailable: { code: "volumePoolUnavailable", text: "the pool is unavailable" },
-  poolFull: { code: "volumePoolFull", text: "the pool is full" },
-  saveFailed: { code: "volumeSaveFailed", text: "the last save failed" },
-  captureFailed: { code: "volumeCaptureFailed", text: "the last capture failed" },
+  poolUnavailable: { code: "volumePoolUnavailable", text: "the pool is unavailable", cause: "node" },
+  poolFull: { code: "volumePoolFull", text: "the pool is full", cause: "node" },
+  saveFailed: { code: "volumeSaveFailed", text: "the last save failed", cause: "backups" },
+  captureFailed: { code: "volumeCaptureFailed", text: "the last capture failed", cause: "node" },
 };
 
 /**
@@ -44,7 +46,12 @@ export function copyProblems(
   const findings = claims.flatMap((facts) => {
     if (facts.kind === "foreign" || facts.nodeState !== "ready") return [];
     const found = [...reportedFindings(facts), ...restoreFindings(facts), ...staleFindings(facts, location, nowMs)];
-    return found.map((finding) => ({ ...finding, claim: facts.claim, node: facts.node }));
+    return found.map((finding) => ({
+      ...finding,
+      claim: facts.claim,
+      node: facts.node,
+      subject: subjectOf(finding, facts),
+    }));
   });
   return (Object.keys(remedies) as Finding["code"][]).flatMap((code) => {
     const own = findings.filter((finding) => finding.code === code);
@@ -52,26 +59,34 @@ export function copyProblems(
     const problems = lines.slice(0, linesPerCodeMax).map(([rest, group]): StatusProblem => {
       const names = group.map(({ claim }) => claim);
       const message = `${names.length === 1 ? "claim" : "claims"} ${namesText(names)} ${rest}`;
-      return { code, message, remedy: remedies[code](names[0] ?? "") };
+      return { code, subject: group[0]?.subject ?? "volumes", message, remedy: remedies[code](names[0] ?? "") };
     });
-    const omitted = lines.slice(linesPerCodeMax).flatMap(([, group]) => group).length;
+    const omitted = lines.slice(linesPerCodeMax).flatMap(([, group]) => group);
     const remedy = "`triarch volume list` shows all";
-    return omitted === 0 ? problems : [...problems, { code, message: `the same for ${omitted} more claims`, remedy }];
+    const subject = omitted.every(({ cause }) => cause === "backups") ? "backups" : "volumes";
+    return omitted.length === 0
+      ? problems
+      : [...problems, { code, subject, message: `the same for ${omitted.length} more claims`, remedy }];
   });
+}
+
+function subjectOf({ cause }: Finding, { claim, node }: LocalClaim): ProblemSubject {
+  if (cause === "claim") return claimSubject(claim);
+  return cause === "node" ? `machine/${node}` : cause;
 }
 
 function reportedFindings({ problems }: LocalClaim): readonly Finding[] {
   return problems.flatMap(({ code, message }) => {
     const known = reported[code];
-    return known === undefined ? [] : { code: known.code, text: `${known.text}: ${message}` };
+    return known === undefined ? [] : { ...known, text: `${known.text}: ${message}` };
   });
 }
 
 function restoreFindings({ restore }: LocalClaim): readonly Finding[] {
   const code = "volumeRestoreFailing";
-  if (restore?.state === "unusable") return [{ code, text: "the request for a restore is invalid" }];
+  if (restore?.state === "unusable") return [{ code, cause: "claim", text: "the request for a restore is invalid" }];
   const failure = restore !== undefined && "id" in restore ? restore.message : undefined;
-  return failure === undefined ? [] : [{ code, text: `the restore is failing: ${failure}` }];
+  return failure === undefined ? [] : [{ code, cause: "claim", text: `the restore is failing: ${failure}` }];
 }
 
 /** A copy is stale when two in a row are missing. A failure that the node reports already explains that. */
@@ -81,20 +96,21 @@ function staleFindings(facts: LocalClaim, location: string | undefined, nowMs: n
   if (intervalMs === undefined || missing !== undefined || restore !== undefined || hasFailed("poolUnavailable"))
     return [];
   const isStale = (atMs: number): boolean => nowMs - atMs > 2 * intervalMs + firstCopyGraceMs;
-  const finding = (text: string): Finding[] => [
-    { code: "volumeCopyStale", text: `${text}, and one is due every ${durationText(intervalMs)}` },
+  const finding = (cause: Finding["cause"], text: string): Finding[] => [
+    { code: "volumeCopyStale", cause, text: `${text}, and one is due every ${durationText(intervalMs)}` },
   ];
   const copy = restorableCopyOf(facts, location);
   if (location !== undefined && !hasFailed("saveFailed")) {
-    if (copy === undefined && nowMs - createdAtMs > firstCopyGraceMs) return finding(`${location} has no copy`);
+    if (copy === undefined && nowMs - createdAtMs > firstCopyGraceMs)
+      return finding("backups", `${location} has no copy`);
     if (copy !== undefined && isStale(copy.currentAtMs))
-      return finding(`the newest saved copy is of ${durationText(nowMs - copy.currentAtMs)} ago`);
+      return finding("backups", `the newest saved copy is of ${durationText(nowMs - copy.currentAtMs)} ago`);
   }
   if (kind !== "pooled" || hasFailed("captureFailed")) return [];
   if (point !== undefined)
     return isStale(point.currentAtMs)
-      ? finding(`the newest point is of ${durationText(nowMs - point.currentAtMs)} ago`)
+      ? finding("node", `the newest point is of ${durationText(nowMs - point.currentAtMs)} ago`)
       : [];
   // A directory that was just restored has only the copy that it came from.
-  return isStale(Math.max(createdAtMs, facts.saved?.currentAtMs ?? 0)) ? finding("there is no point") : [];
+  return isStale(Math.max(createdAtMs, facts.saved?.currentAtMs ?? 0)) ? finding("node", "there is no point") : [];
 }

@@ -37,11 +37,14 @@ export interface StatusFacts {
 }
 
 export interface MachineFacts {
+  /** Of its host. The machine of a local cluster, which runs all hosts, is `local`. */
+  readonly name: string;
   readonly root: string;
   /** The command that starts it. */
   readonly command: "up" | HostRole;
   readonly isSupervised: boolean;
-  readonly processes: readonly (Pick<ProcessStatus, "name" | "pid" | "state" | "restarts"> & Partial<ProcessStatus>)[];
+  readonly processes: readonly (Pick<ProcessStatus, "name" | "pid" | "state" | "restarts"> &
+    Partial<ProcessStatus> & { readonly host?: string | undefined })[];
   readonly overdueCertificates: number;
 }
 

@@ -19,6 +19,7 @@ export function fillingProblems(
       const [namespace, claim] = line.split(/[/ ]/, 2);
       return {
         code: "volumeFillsDisk",
+        subject: `machine/${name}`,
         message: `the disk of ${name} is full, and claim ${line}`,
         remedy: `delete files in it or enlarge the disk, or give up its data with \`kubectl delete pvc -n ${namespace} ${claim}\``,
       };

@@ -18,10 +18,12 @@ export function splitProblems({ members, reports }: StatusFacts): readonly Statu
   const rejoin =
     "stop the servers whose data you do not keep, and run `triarch service install server --join URL --rejoin` on them";
   if (difference !== undefined)
-    return [{ code: "split", message: `the cluster is split: ${difference}`, remedy: rejoin }];
+    return [{ code: "split", subject: "store", message: `the cluster is split: ${difference}`, remedy: rejoin }];
   if (leaders.length < 2) return [];
   const remedy = `a leader that was cut off steps down within seconds; if this persists, ${rejoin}`;
-  return [{ code: "split", message: `the cluster is split: ${leaders.join(" and ")} each lead`, remedy }];
+  return [
+    { code: "split", subject: "store", message: `the cluster is split: ${leaders.join(" and ")} each lead`, remedy },
+  ];
 }
 
 export function keyProblems({ reports, api }: StatusFacts): readonly StatusProblem[] {
@@ -35,7 +37,7 @@ export function keyProblems({ reports, api }: StatusFacts): readonly StatusProbl
     const remedy = `copy pki/${key}.* from a server that has the cluster's key, and restart the others`;
     return difference === undefined
       ? []
-      : [{ code: "keysDiffer", message: `the ${key} key differs: ${difference}`, remedy }];
+      : [{ code: "keysDiffer", subject: "keys", message: `the ${key} key differs: ${difference}`, remedy }];
   });
   const encryption = describeDifference(
     servers,
@@ -45,7 +47,7 @@ export function keyProblems({ reports, api }: StatusFacts): readonly StatusProbl
   const message = `the encryption configuration differs: ${encryption}`;
   const remedy =
     "some servers may not read what others write: restart them with one --encryption-provider-config that lists every key";
-  return [...problems, { code: "keysDiffer", message, remedy }];
+  return [...problems, { code: "keysDiffer", subject: "keys", message, remedy }];
 }
 
 /** Each host once. Its direct report is more recent than its Host object. */
@@ -60,9 +62,18 @@ export function skewProblems(facts: StatusFacts): readonly StatusProblem[] {
   const hosts = hostsOf(facts);
   const versions = hosts.flatMap(({ role, version }) => (role === "server" ? (version ?? []) : []));
   const newest = versions.sort(compareVersions).at(-1) ?? "";
-  return hosts
-    .flatMap((host) => skewProblem(host, newest) ?? [])
-    .map(({ message, remedy }) => ({ code: "versionSkew", message: `${message}, and is rejected`, remedy }));
+  return hosts.flatMap((host): StatusProblem[] => {
+    const skew = skewProblem(host, newest);
+    if (skew === undefined) return [];
+    return [
+      {
+        code: "versionSkew",
+        subject: `machine/${host.name}`,
+        message: `${skew.message}, and is rejected`,
+        remedy: skew.remedy,
+      },
+    ];
+  });
 }
 
 export function hostProblems({
@@ -72,11 +83,13 @@ export function hostProblems({
   disagreesOn = [],
   problems = [],
 }: NamedHostStatus): readonly StatusProblem[] {
+  const subject = `machine/${name}` as const;
   const found: StatusProblem[] = [];
-  if (state === "Blocked") found.push({ code: "hostBlocked", message: `${name} is blocked: ${message}` });
+  if (state === "Blocked") found.push({ code: "hostBlocked", subject, message: `${name} is blocked: ${message}` });
   if (disagreesOn.length > 0) {
     found.push({
       code: "hostDisagrees",
+      subject,
       message: `${name} disagrees with the cluster on ${disagreesOn.map((flag) => `--${flag}`).join(", ")}`,
       remedy:
         "restart it with the value that `triarch config get` shows, or change all hosts with `triarch config set`",
@@ -85,8 +98,20 @@ export function hostProblems({
   const remedy = `run \`triarch doctor\` on ${name}`;
   return [
     ...found,
-    ...problems.map((problem): StatusProblem => ({ code: "hostFailing", message: `${name}: ${problem}`, remedy })),
+    ...problems.map((problem): StatusProblem => ({
+      code: "hostFailing",
+      subject: `machine/${unreachedNodeOf(problem) ?? name}`,
+      message: `${name}: ${problem}`,
+      remedy,
+    })),
   ];
+}
+
+/** Every other host reports a node whose pods it cannot reach. One that fails to reach several nodes is itself at fault. */
+function unreachedNodeOf(problem: string): string | undefined {
+  const clauses = [...problem.matchAll(/cannot reach the pods of ([^:]+): (this host)?/g)];
+  const [, names = "", blamesItself] = clauses[0] ?? [];
+  return clauses.length === 1 && blamesItself === undefined && /^[a-z0-9.-]{1,253}$/.test(names) ? names : undefined;
 }
 
 export function unregisteredProblems({ reports }: StatusFacts): readonly StatusProblem[] {
@@ -98,6 +123,7 @@ export function unregisteredProblems({ reports }: StatusFacts): readonly StatusP
 function supersededServer({ name }: UnregisteredHost): StatusProblem {
   return {
     code: "hostUnregistered",
+    subject: `machine/${name}`,
     message: `server ${name} is not part of the restored cluster`,
     remedy: "if it belongs to the cluster, run `triarch service install server --rejoin` on it; otherwise erase it",
   };
@@ -107,6 +133,7 @@ function unregisteredAgent({ name, hasNode }: UnregisteredHost): StatusProblem {
   const join = "run `triarch token create`, and start it with `triarch service install agent --join URL --token TOKEN`";
   return {
     code: "hostUnregistered",
+    subject: `machine/${name}`,
     message: `agent ${name} ${hasNode ? "has no host record" : "joined after the point that was restored"}, and is rejected`,
     remedy: hasNode
       ? `run \`kubectl delete node ${name}\`, which stops its pods; if it belongs to the cluster, then ${join}`

@@ -15,7 +15,7 @@ export async function readKeptMachines(client: Pick<KubeClient, "list">): Promis
       if (keptFor === undefined) return [];
       const state = phase === "Ready" ? "which it does not need" : "which is not ready";
       const message = `NodePool ${metadata.name} keeps ${name}, ${state}, because it has the only copy of ${keptFor.join(", ")}`;
-      return [{ code: "machineKept", message, remedy: releaseRemedy(keptFor) }];
+      return [{ code: "machineKept", subject: `machine/${name}`, message, remedy: releaseRemedy(keptFor) }];
     }),
   );
   return problems.slice(0, machinesListedMax);

@@ -11,13 +11,16 @@ function upgradeProblems({ api }: StatusFacts): readonly StatusProblem[] {
   const upgrade = api?.lifecycle?.upgrade;
   if (upgrade?.phase !== "Failed") return [];
   const message = `the upgrade to ${upgrade.version} stopped: ${upgrade.message}`;
-  return [{ code: "upgradeFailed", message, remedy: upgrade.remedy ?? "run `triarch upgrade` again" }];
+  return [
+    { code: "upgradeFailed", subject: "upgrade", message, remedy: upgrade.remedy ?? "run `triarch upgrade` again" },
+  ];
 }
 
 /** A forgotten maintenance holds up other operations, and keeps a dead voter from being replaced. */
 function maintenanceProblems({ api }: StatusFacts): readonly StatusProblem[] {
   return (api?.lifecycle?.maintenance?.hosts ?? []).filter(isAdmitted).map(({ name, phase, message }) => ({
     code: "maintenance",
+    subject: `machine/${name}`,
     message: `${name} is in maintenance${phase === "Drained" ? "" : `, and not drained yet${message && `: ${message}`}`}`,
     remedy: `end it with \`triarch host maintenance ${name} off\``,
   }));
@@ -28,6 +31,7 @@ function standbyProblems({ api }: StatusFacts): readonly StatusProblem[] {
     .filter(({ state }) => state === "Unreachable")
     .map(({ name }) => ({
       code: "standbyDown",
+      subject: `machine/${name}`,
       message: `standby ${name} does not respond, so it cannot replace a voter`,
       remedy: `start it, or run \`triarch member remove ${name}\` if it is gone for good`,
     }));
@@ -44,6 +48,7 @@ function zoneProblems({ members, reports }: StatusFacts): readonly StatusProblem
   return [
     {
       code: "zoneMajority",
+      subject: "zones",
       message: `zone ${zone} holds ${names.length} of ${voters.length} voters (${names.join(", ")}), so its loss ends the quorum`,
       remedy: "join a server in another zone with --standby, and it takes over a vote",
     },

@@ -4,6 +4,7 @@ import type { ClientTls } from "@triarch/host-files";
 import type { ServerEndpoint } from "@triarch/plans";
 import { messageOf } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
+import type { ProblemSubject, StatusProblem } from "../cluster/problem.ts";
 
 export const responseTimeoutMs = 2_000;
 
@@ -104,29 +105,40 @@ function isSpaceAlarm(error: string): boolean {
   return /^memberID:\d+ alarm:NOSPACE$/.test(error);
 }
 
-/** One line per problem, the state of the quorum first. */
-export function memberProblems(members: readonly Pick<MemberStatus, "name" | "role" | "errors">[]): string[] {
+/** The state of the quorum comes first. */
+export function memberProblems(
+  members: readonly Pick<MemberStatus, "name" | "role" | "errors">[],
+): readonly StatusProblem[] {
+  const problem = (subject: ProblemSubject, message: string): StatusProblem => ({ code: "member", subject, message });
   const lines = members.flatMap(({ name, role, errors }) =>
     errors
       .filter((error) => !isSpaceAlarm(error))
       .map((error) => {
         const diskFull = /disk full.*/.exec(error)?.[0];
-        if (diskFull !== undefined) return `${name}: ${diskFull}; it recovers by itself when space is freed`;
-        return role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`;
+        const subject = `machine/${name}` as const;
+        if (diskFull !== undefined)
+          return problem(subject, `${name}: ${diskFull}; it recovers by itself when space is freed`);
+        return problem(subject, role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`);
       }),
   );
-  if (members.some(({ errors }) => errors.some(isSpaceAlarm))) lines.push(spaceProblem);
+  if (members.some(({ errors }) => errors.some(isSpaceAlarm))) lines.push(problem("store", spaceProblem));
   const voters = members.filter(({ role }) => role !== "learner");
   const down = voters.filter(({ role }) => role === "unreachable").map(({ name }) => name);
   const needed = Math.floor(voters.length / 2) + 1;
   const reachable = voters.length - down.length;
   if (members.some(({ role }) => role === "leader")) return lines;
   if (reachable >= needed)
-    return ["no leader: an election is in progress, or the members cannot reach each other's peer ports", ...lines];
+    return [
+      problem("quorum", "no leader: an election is in progress, or the members cannot reach each other's peer ports"),
+      ...lines,
+    ];
   return [
-    `quorum is lost: ${reachable} of ${voters.length} voting members are reachable and ${needed} must be. ` +
-      `The API is unavailable; running pods continue. Start or reconnect ${down.join(", ")}. ` +
-      "If they are gone for good, stop triarch on a server that has its data, and run `triarch recover` there. If no server has, run `triarch snapshot restore`.",
+    problem(
+      "quorum",
+      `quorum is lost: ${reachable} of ${voters.length} voting members are reachable and ${needed} must be. ` +
+        `The API is unavailable; running pods continue. Start or reconnect ${down.join(", ")}. ` +
+        "If they are gone for good, stop triarch on a server that has its data, and run `triarch recover` there. If no server has, run `triarch snapshot restore`.",
+    ),
     ...lines,
   ];
 }

@@ -17,6 +17,7 @@ import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
 import { standbyProblems } from "./standby-problems.ts";
+import { absentMachines, attributeToQuorum } from "./subjects.ts";
 import { backupProblems } from "../backup-state/snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
 import { fillingProblems } from "./filling-claims.ts";
@@ -24,29 +25,30 @@ import { fillingProblems } from "./filling-claims.ts";
 /** Orders the problems: this machine, the store, the hosts, and then those that are not urgent. */
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
   const remedy = "try again; if it persists, see the API server's log";
-  return [
+  const absent = absentMachines(facts);
+  return attributeToQuorum([
     ...machineProblems(facts),
     ...splitProblems(facts),
     ...storeProblems(facts),
     ...virtualIpProblems(facts.virtualIp, facts.api !== undefined),
-    ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", message, remedy })),
+    ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", subject: "status", message, remedy })),
     ...skewProblems(facts),
     ...keyProblems(facts),
     ...hostsOf(facts).flatMap(hostProblems),
     ...unregisteredProblems(facts),
     ...nodeProblems(facts),
-    ...failoverProblems(facts.api?.nodes ?? []),
+    ...failoverProblems(facts.api?.nodes ?? [], absent),
     ...fillingProblems(facts.api?.nodes ?? []),
     ...(facts.api?.holderProblems ?? []),
     ...(facts.api?.volumeProblems ?? []),
-    ...standbyProblems(facts.api?.claimListing, facts.nowMs),
+    ...standbyProblems(facts.api?.claimListing, facts.nowMs, absent),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),
     ...backupProblems(facts),
     ...copyProblems(facts.api?.claimListing?.claims ?? [], facts.backups?.volumes?.location, facts.nowMs),
-  ];
+  ]);
 }
 
 /** How many more voters may fail. Null without a quorum, on an agent, and if the members cannot be reached from here. */
@@ -63,25 +65,33 @@ export function toleratedFailures({ members, reports }: StatusFacts): number | n
 function machineProblems({ machine }: StatusFacts): readonly StatusProblem[] {
   if (machine === undefined) return [];
   const { root, command, isSupervised, processes, overdueCertificates } = machine;
+  const subject = `machine/${machine.name}` as const;
   const problems: StatusProblem[] = [];
   if (!isSupervised && processes.length === 0)
     problems.push({
       code: "notRunning",
+      subject,
       message: `triarch is not running in ${root}`,
       remedy: `start it with \`triarch ${command}\``,
     });
   else if (!isSupervised) {
     problems.push({
       code: "notRunning",
+      subject,
       message: `the supervisor is gone, and ${processes.length} processes are still running unsupervised`,
       remedy: `\`triarch ${command}\` restarts them and \`triarch down\` stops them`,
     });
   }
-  for (const { name, lastExit, logFile } of processes.filter(({ state }) => state === "backoff"))
-    problems.push({ code: "processExited", message: `${name} exited (${lastExit})`, remedy: `see ${logFile}` });
+  for (const { name, host = machine.name, lastExit, logFile } of processes.filter(({ state }) => state === "backoff"))
+    problems.push({
+      code: "processExited",
+      subject: `machine/${host}`,
+      message: `${name} exited (${lastExit})`,
+      remedy: `see ${logFile}`,
+    });
   if (overdueCertificates > 0) {
     const message = `${overdueCertificates} certificates are expired or overdue for renewal`;
-    problems.push({ code: "certificatesOverdue", message, remedy: "see `triarch certs check`" });
+    problems.push({ code: "certificatesOverdue", subject, message, remedy: "see `triarch certs check`" });
   }
   return problems;
 }
@@ -95,25 +105,32 @@ function storeProblems({ machine, members, reports }: StatusFacts): readonly Sta
     return [
       {
         code: "etcdUnreachable",
+        subject: "status",
         message,
         remedy: "open the etcd port to this machine, or run the command on a server",
       },
     ];
   }
-  return memberProblems(members).map((message) => ({ code: "member", message }));
+  return memberProblems(members);
 }
 
 function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
   return (api?.nodes ?? [])
     .filter(({ ready }) => !ready)
     .map(({ name, networkProblem, runtime }): StatusProblem => {
-      const code = "nodeNotReady";
-      if (networkProblem !== undefined) return { code, message: `node ${name} is not ready: ${networkProblem}` };
+      const [code, subject] = ["nodeNotReady", `machine/${name}`] as const;
+      if (networkProblem !== undefined)
+        return { code, subject, message: `node ${name} is not ready: ${networkProblem}` };
       const deletion = `\`kubectl delete node ${name}\` if it is gone for good`;
       if (runtime !== "")
-        return { code, message: `node ${name} is not ready`, remedy: `run \`triarch doctor\` on it, or ${deletion}` };
+        return {
+          code,
+          subject,
+          message: `node ${name} is not ready`,
+          remedy: `run \`triarch doctor\` on it, or ${deletion}`,
+        };
       const remedy = `join its machine with \`--name ${name}\`, which keeps its labels and volumes, or run ${deletion}`;
-      return { code, message: `node ${name} is not ready, and has had no host in this cluster`, remedy };
+      return { code, subject, message: `node ${name} is not ready, and has had no host in this cluster`, remedy };
     });
 }
 
@@ -124,6 +141,7 @@ function manifestProblems({ api }: StatusFacts): readonly StatusProblem[] {
   );
   return [...Map.groupBy(found, ({ problem }) => problem)].map(([problem, reporters]) => ({
     code: "manifestFailed",
+    subject: "manifests",
     message: `manifests on ${reporters.map(({ server }) => server).join(", ")}: ${problem}`,
   }));
 }
@@ -132,13 +150,27 @@ function rolloutProblems({ api, members, reports }: StatusFacts): readonly Statu
   const rollout = api?.rollout;
   if (rollout?.phase === "Rejected" || rollout?.phase === "RolledBack") {
     const message = `the last change of settings was ${rollout.phase === "Rejected" ? "rejected" : "rolled back"}: ${rollout.message}`;
-    return [{ code: "rolloutFailed", message, remedy: "correct or reset the setting with `triarch config set`" }];
+    return [
+      {
+        code: "rolloutFailed",
+        subject: "settings",
+        message,
+        remedy: "correct or reset the setting with `triarch config set`",
+      },
+    ];
   }
   if (!isRollingOut(rollout)) return [];
   return members.flatMap(({ name, role }): StatusProblem[] => {
     const state = reports.find((report) => report.name === name)?.state.kind;
     if (role === "learner" || state === "ready" || (state === "starting" && name === rollout?.turn)) return [];
     const remedy = `bring it back, or run \`triarch member remove ${name}\``;
-    return [{ code: "rolloutStuck", message: `a change of settings is waiting for ${name}`, remedy }];
+    return [
+      {
+        code: "rolloutStuck",
+        subject: `machine/${name}`,
+        message: `a change of settings is waiting for ${name}`,
+        remedy,
+      },
+    ];
   });
 }

@@ -8,7 +8,7 @@ export function rotationProblems({ api }: StatusFacts): readonly StatusProblem[]
   if (rotation === undefined) return [];
   const { keys, phase } = rotation;
   const message = `the rotation of ${keys.join(", ")} has lost its request and is held in phase ${phase}, so the old keys are still valid`;
-  return [{ code: "rotationHeld", message, remedy: remedyFor(rotation) }];
+  return [{ code: "rotationHeld", subject: "keys", message, remedy: remedyFor(rotation) }];
 }
 
 function remedyFor({ id, keys }: RotationProgress): string {

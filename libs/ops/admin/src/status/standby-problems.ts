@@ -3,8 +3,9 @@ import { standbyLack, type SetAsideFiles, type Settings } from "@triarch/plans";
 import { standbyFaultOf } from "@triarch/reconcile";
 import { copyTimeText } from "@triarch/recovery";
 import { durationText } from "@triarch/reporting";
-import type { StatusProblem } from "../cluster/problem.ts";
+import { claimSubject, type ProblemSubject, type StatusProblem } from "../cluster/problem.ts";
 import type { LocalClaim } from "../volumes/claim-facts.ts";
+import { absenceSubject } from "./subjects.ts";
 import { namesText, type ClaimListing } from "./volume-coverage.ts";
 
 /** Further lines with one code are only counted. */
@@ -12,16 +13,22 @@ const linesPerCodeMax = 10;
 /** A new volume of a cluster with standbys has none yet either. */
 const newVolumeMs = 60_000;
 
-export function standbyProblems(listing: ClaimListing | undefined, nowMs: number): readonly StatusProblem[] {
+/** @param absent the machines that are down */
+export function standbyProblems(
+  listing: ClaimListing | undefined,
+  nowMs: number,
+  absent: readonly string[] = [],
+): readonly StatusProblem[] {
   const local = (listing?.claims ?? []).filter((facts) => facts.kind !== "foreign");
   const problems = [
     ...lostMachineProblems(local),
-    ...faultProblems(local, nowMs),
+    ...faultProblems(local, nowMs, absent),
     ...(listing?.setAside ?? []).map(setAsideProblem),
   ];
   return [...Map.groupBy(problems, ({ code }) => code)].flatMap(([code, own]) => {
-    const rest = {
+    const rest: StatusProblem = {
       code,
+      subject: "volumes",
       message: `${own.length - linesPerCodeMax} more problems of this kind`,
       remedy: "`triarch volume list` shows all",
     };
@@ -55,6 +62,7 @@ function lostMachineProblems(claims: readonly LocalClaim[]): readonly StatusProb
     const oldestAtMs = Math.min(...own.map(({ promotable }) => promotable?.atMs ?? 0));
     return {
       code: "volumePromotable",
+      subject: `machine/${node}`,
       message: `${claimsText(own)} can start without ${node}, from a standby of ${copyTimeText(oldestAtMs)}${own.length > 1 ? " or later" : ""}`,
       remedy: `bring ${node} back, or give up the later writes with \`triarch volume promote --from ${node}\``,
     };
@@ -62,7 +70,11 @@ function lostMachineProblems(claims: readonly LocalClaim[]): readonly StatusProb
 }
 
 /** Claims of one node with the same finding share a line. One whose own node is not ready has another problem. */
-function faultProblems(claims: readonly LocalClaim[], nowMs: number): readonly StatusProblem[] {
+function faultProblems(
+  claims: readonly LocalClaim[],
+  nowMs: number,
+  absent: readonly string[],
+): readonly StatusProblem[] {
   const findings = claims.flatMap((facts) => {
     const { standby, nodeState, missing, restore, handover } = facts;
     if (standby === undefined || nodeState !== "ready" || (missing ?? restore ?? handover) !== undefined) return [];
@@ -70,26 +82,46 @@ function faultProblems(claims: readonly LocalClaim[], nowMs: number): readonly S
     if (fault === undefined) return [];
     const hasAge = standby.atMs !== undefined && (standby.problem !== undefined || !standby.isNodeReady);
     const age = hasAge ? `; it is ${durationText(nowMs - standby.atMs)} behind` : "";
-    return { facts, fault, text: `on ${facts.node}: ${standbyLack(standby, nowMs)}${age}` };
+    return {
+      facts,
+      fault,
+      subject: faultSubject(facts, absent),
+      text: `on ${facts.node}: ${standbyLack(standby, nowMs)}${age}`,
+    };
   });
   return [...Map.groupBy(findings, ({ text }) => text)].map(([text, own]): StatusProblem => {
     const message = `${claimsText(own.map(({ facts }) => facts))} ${text}`;
     const [namespace, name] = own[0]?.facts.claim.split("/") ?? [];
+    const subject = own[0]?.subject ?? "volumes";
     const annotate = `\`kubectl -n ${namespace} annotate --overwrite pvc ${name} triarch.dev/standby=`;
     return own[0]?.fault === "missing"
-      ? { code: "volumeStandbyMissing", message, remedy: `correct the cause, or opt out with ${annotate}never\`` }
+      ? {
+          code: "volumeStandbyMissing",
+          subject,
+          message,
+          remedy: `correct the cause, or opt out with ${annotate}never\``,
+        }
       : {
           code: "volumeStandbyBehind",
+          subject,
           message,
           remedy: `correct the cause, or allow a longer lag, as with ${annotate}10m\``,
         };
   });
 }
 
+function faultSubject({ claim, standby }: LocalClaim, absent: readonly string[]): ProblemSubject {
+  if (standby?.node !== undefined && (!standby.isNodeReady || absent.includes(standby.node)))
+    return `machine/${standby.node}`;
+  const lacksNode = standby?.node === undefined && standby?.obstacle?.code === "noNode";
+  return (lacksNode ? absenceSubject(absent) : undefined) ?? claimSubject(claim);
+}
+
 function setAsideProblem({ claim, volume, node, atMs }: SetAsideFiles): StatusProblem {
   const name = claim ?? volume;
   return {
     code: "volumeSetAside",
+    subject: claim === undefined ? "volumes" : claimSubject(claim),
     message: `${node} has set aside files of ${name} at ${copyTimeText(atMs)}, which no other copy has`,
     remedy: `get what you need with \`triarch volume restore ${name} --set-aside --to-dir DIR\`, and then run \`triarch volume discard ${name}\``,
   };

@@ -41,9 +41,16 @@ export async function readVirtualIp(cluster: ClusterConnection): Promise<Virtual
 /** @param hasQuorum without one, no server may hold the address, and the missing quorum is the problem */
 export function virtualIpProblems(status: VirtualIpStatus | undefined, hasQuorum: boolean): readonly StatusProblem[] {
   if (status === undefined) return [];
-  const failures = status.failures.map((message): StatusProblem => ({ code: "virtualIp", message }));
+  const failures = status.failures.map((message): StatusProblem => ({
+    code: "virtualIp",
+    subject: "virtualIp",
+    message,
+  }));
   if (!hasQuorum || status.holders.length === 1) return failures;
   const holders = status.holders.length === 0 ? "no server holds" : `${status.holders.join(" and ")} hold`;
   const remedy = "if this lasts, check that the servers reach each other's supervisor port, and see their logs";
-  return [...failures, { code: "virtualIp", message: `${holders} the virtual IP ${status.address}`, remedy }];
+  return [
+    ...failures,
+    { code: "virtualIp", subject: "virtualIp", message: `${holders} the virtual IP ${status.address}`, remedy },
+  ];
 }

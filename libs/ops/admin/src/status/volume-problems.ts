@@ -12,7 +12,7 @@ import {
 } from "@triarch/apimachinery";
 import { resourceRefs, type KubeClient } from "@triarch/client";
 import { setAsideFilesOf } from "@triarch/plans";
-import type { StatusProblem } from "../cluster/problem.ts";
+import { claimSubject, type StatusProblem } from "../cluster/problem.ts";
 import { claimFactsOf } from "../volumes/claim-facts.ts";
 import { restoreText, type ClaimListing } from "./volume-coverage.ts";
 
@@ -37,7 +37,7 @@ export async function readVolumes(
   const problems = missing.slice(0, volumesListedMax).map((volume) => volumeProblem(volume, known));
   if (missing.length > volumesListedMax) {
     const remedy = `\`kubectl get pv -l ${missingLabel}\` lists all`;
-    problems.push({ code: "volumeMissing", message: "more claims lack their data", remedy });
+    problems.push({ code: "volumeMissing", subject: "volumes", message: "more claims lack their data", remedy });
   }
   const listing = {
     claims: claimFactsOf(all.items, known),
@@ -52,6 +52,7 @@ function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): Status
   const { metadata, spec } = volume;
   const [claim, node] = [`${spec?.claimRef?.namespace}/${spec?.claimRef?.name}`, localPathNode(volume)];
   const part = metadata?.labels?.[volumeDirectory.missingLabel] === "node" ? "node" : "directory";
+  const subject = part === "node" ? (`machine/${node}` as const) : claimSubject(claim);
   const doubt = directoryStateOf(volume) === undefined ? " (an earlier release created none until a pod used it)" : "";
   const message =
     part === "node"
@@ -62,7 +63,12 @@ function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): Status
   const isServed = facts?.nodeState === "ready" || facts?.nodeState === "down";
   if (isServed && facts.restore !== undefined && facts.restore.state !== "unusable") {
     const remedy = `its pods start when the files are whole; \`triarch volume list ${claim}\` shows the progress`;
-    return { code: "volumeMissing", message: `${message}, and is being restored: ${restoreText(facts)}`, remedy };
+    return {
+      code: "volumeMissing",
+      subject,
+      message: `${message}, and is being restored: ${restoreText(facts)}`,
+      remedy,
+    };
   }
   const failure =
     facts?.lastRestore?.state === "failed" ? `; its last restore failed: ${facts.lastRestore.message}` : "";
@@ -77,6 +83,7 @@ function volumeProblem(volume: PersistentVolume, nodes: readonly Node[]): Status
       : `start it from its standby of ${new Date(facts.promotable.atMs).toISOString()} with \`triarch volume promote ${claim}\`, `;
   return {
     code: "volumeMissing",
+    subject,
     message: message + failure,
     remedy: `${promote}${recover}, or give up the data with \`${acceptEmptyCommand(volume, part)}\``,
   };
