@@ -1,8 +1,22 @@
-# Prometheus alert rules. They expect the etcd ports to be scraped as job "etcd".
+# Prometheus alert rules. They expect the etcd ports to be scraped as job "etcd", and /metrics/problems.
 # The annotation `runbook` names a section of the manual in triarch's repository.
 groups:
   - name: triarch
     rules:
+      - alert: TriarchProblem
+        expr: max by (code) (triarch_problems{code!="maintenance"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "`triarch status` reports {{ $labels.code }}. Run it for the cause and the remedy."
+          runbook: docs/guides/troubleshooting.md
+      - alert: TriarchMaintenanceForgotten
+        expr: max(triarch_problems{code="maintenance"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A host has been in maintenance for an hour. Run `triarch status`."
+          runbook: docs/guides/upgrades.md#maintenance
       - alert: etcdMemberDown
         expr: up{job="etcd"} == 0
         for: 1m

@@ -24,7 +24,7 @@ rules:
   - apiGroups: [""]
     resources: [nodes/metrics]
     verbs: [get]
-  - nonResourceURLs: [/metrics, /metrics/etcd, /metrics/slis]
+  - nonResourceURLs: [/metrics, /metrics/etcd, /metrics/problems, /metrics/slis]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

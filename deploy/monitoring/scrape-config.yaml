@@ -26,6 +26,17 @@ scrape_configs:
     relabel_configs:
       - { action: keep, source_labels: [__meta_kubernetes_service_name], regex: triarch-store }
 
+  - job_name: triarch-problems
+    scheme: https
+    metrics_path: /metrics/problems
+    scrape_interval: 1m
+    scrape_timeout: 30s
+    authorization: *token
+    tls_config: *ca
+    kubernetes_sd_configs: *servers
+    relabel_configs:
+      - { action: keep, source_labels: [__meta_kubernetes_service_name], regex: triarch-store }
+
   - job_name: kube-scheduler
     scheme: https
     authorization: *token

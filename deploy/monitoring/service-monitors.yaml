@@ -4,7 +4,7 @@ kind: ClusterRole
 metadata:
   name: triarch-store-metrics
 rules:
-  - nonResourceURLs: [/metrics/etcd]
+  - nonResourceURLs: [/metrics/etcd, /metrics/problems]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -31,6 +31,15 @@ spec:
       scheme: https
       bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
       tlsConfig: { caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+    - port: https-metrics
+      path: /metrics/problems
+      interval: 1m
+      scrapeTimeout: 30s
+      scheme: https
+      bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+      tlsConfig: { caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+      relabelings:
+        - { replacement: triarch-problems, targetLabel: job }
 ---
 # Each node runs a kube-proxy, so its targets are the addresses of the operator's kubelet Service with another port.
 apiVersion: monitoring.coreos.com/v1

@@ -34,8 +34,24 @@ kubeEtcd:
 
 prometheus:
   additionalRulesForClusterRole:
-    - nonResourceURLs: [/metrics/etcd]
+    - nonResourceURLs: [/metrics/etcd, /metrics/problems]
       verbs: [get]
+  # What `triarch status` finds wrong.
+  additionalServiceMonitors:
+    - name: triarch-problems
+      namespaceSelector: { matchNames: [kube-system] }
+      selector:
+        matchLabels: { app.kubernetes.io/name: etcd, app.kubernetes.io/managed-by: triarch }
+      endpoints:
+        - port: https-metrics
+          path: /metrics/problems
+          interval: 1m
+          scrapeTimeout: 30s
+          scheme: https
+          bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+          tlsConfig: { caFile: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+          relabelings:
+            - { action: replace, targetLabel: job, replacement: triarch-problems }
 
 # Each node runs a kube-proxy, so its targets are the addresses of the operator's kubelet Service with another port.
 kubeProxy:

@@ -11,6 +11,7 @@ import { runAsUser } from "../install/install-package.ts";
 import { startBucket } from "../lab/bucket.ts";
 import { HostLab } from "../lab/host-lab.ts";
 import type { LabHost } from "../lab/lab-host.ts";
+import { Receivers, receiverUrls } from "../lab/receivers.ts";
 import { loadTraefik, needsTraefik } from "../lab/traefik.ts";
 import { Runbook } from "../recovery/procedures.ts";
 import { credentials, withoutSeaweed } from "../recovery/seaweed.ts";
@@ -108,6 +109,9 @@ async function followGuide(t: Test, site: Site, { servers, laptop }: Hosts): Pro
   await loadTraefik(site.lab, servers);
   await guide.follow(s1, "ingress=traefik");
   t.match(await guide.follow(s1, "create ingress"), /hello-\S+$/, "a pod responds on HTTPS");
+  const receivers = await Receivers.withMailServer(site.lab.lab);
+  await guide.follow(s1, "notify test", { values: { NOTIFY: receiverUrls.MAIL } });
+  t.equal((await receivers.mails("direct")).length, 3, "a message of each server has arrived");
   t.same(guide.unfollowed, [], "every block has been executed");
 }
 

@@ -44,8 +44,11 @@ export function startApiServer(options: ServerOptions, signal?: AbortSignal): Pr
 }
 
 function startWithBackups(platform: Platform, options: ServerOptions, signal?: AbortSignal): Promise<RunningApiServer> {
-  const startRouteExtension = volumeExtension(platform, { installation: options.tuning?.installation, gatewayProgram });
-  return startServer(platform, { ...options, startRouteExtension }, storeThread, signal);
+  const installation = options.tuning?.installation;
+  const startRouteExtension = volumeExtension(platform, { installation, gatewayProgram });
+  const problemMetrics =
+    installation && (async () => (await import("./problem-metrics.ts")).problemMetrics(platform, installation));
+  return startServer(platform, { ...options, startRouteExtension, problemMetrics }, storeThread, signal);
 }
 
 interface Flags {

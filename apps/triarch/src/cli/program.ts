@@ -13,6 +13,7 @@ import { registerLifecycleCommands } from "./lifecycle.ts";
 import { registerLocalCommands } from "./local.ts";
 import { registerMemberCommands } from "./member.ts";
 import { registerMoveCommands } from "./move.ts";
+import { registerNotifyCommands } from "./notify.ts";
 import { registerRelayCommands } from "./relay.ts";
 import { registerSnapshotCommands } from "./snapshot.ts";
 import { registerVolumeCommands } from "./volume.ts";
@@ -35,6 +36,7 @@ export function buildProgram({ platform }: WithPlatform): Command {
   registerHostAdminCommands(platform, program);
   registerEnvtestCommand(platform, program);
   registerConfigCommands(platform, program);
+  registerNotifyCommands(platform, program);
   registerSnapshotCommands(platform, program);
   registerMoveCommands(platform, program);
   registerMemberCommands(platform, program);

@@ -63,3 +63,5 @@ export type { HandoverResult } from "./volumes/handover-requests.ts";
 export { moveVolume } from "./volumes/move-volume.ts";
 export { promoteVolumes } from "./volumes/promote-volumes.ts";
 export { discardSetAside } from "./volumes/set-aside.ts";
+export { expectFailures, hasNotifier, testNotifications } from "./notify/calls.ts";
+export { runNotifier, type NotifierOptions } from "./notifier/run-notifier.ts";

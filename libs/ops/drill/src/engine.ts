@@ -23,7 +23,7 @@ import { Traffic } from "./traffic.ts";
 import { probeOnce } from "./url-probe.ts";
 import { Workload } from "./workload.ts";
 
-const defaultDeadlineMs = 280_000;
+export const defaultDeadlineMs = 280_000;
 const warmUpMs = 1_500;
 const coolDownMs = 1_000;
 const namespacePrefix = "triarch-drill-";

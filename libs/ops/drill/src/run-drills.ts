@@ -1,9 +1,10 @@
 // Selects drills, validates the request, and runs them in order.
+import { expectFailures } from "@triarch/admin";
 import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
 import { parseDurationMs, systemClock } from "@triarch/base";
 import { messageOf, OperationError, type Progress } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
-import { runDrill, type EngineOptions } from "./engine.ts";
+import { defaultDeadlineMs, runDrill, type EngineOptions } from "./engine.ts";
 import { evaluate } from "./evaluate.ts";
 import { readDrills, recordDrill, recordOf } from "./history.ts";
 import { localMachine } from "./machines.ts";
@@ -92,7 +93,12 @@ export async function prepareDrills(
   if (unknown !== undefined) throw new OperationError("usage", `spec.thresholds.${unknown} is not a figure of a drill`);
   const run = async (drill: (typeof allDrills)[number]): Promise<DrillReport> => {
     const thresholds = { ...stored, ...limits["default"], ...limits[drill.name] };
-    if ("run" in drill) return evaluate(drill, await runDrill(drill, engine), thresholds);
+    if ("run" in drill) {
+      await expectFailures(access, drill.deadlineMs ?? defaultDeadlineMs);
+      const evidence = await runDrill(drill, engine);
+      await expectFailures(access, 0);
+      return evaluate(drill, evidence, thresholds);
+    }
     if ("masters" in drill) return runRecoveryDrill(drill, access, thresholds, engine);
     return runPointInTimeDrill(access, thresholds, { ...engine, keyFile: options.keyFile });
   };

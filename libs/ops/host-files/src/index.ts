@@ -124,6 +124,13 @@ export {
   writeKeyring,
 } from "./credentials/keyring-files.ts";
 export { nodeFailoverMs } from "./settings/node-failover.ts";
+export {
+  isAddressSetting,
+  looksLikeUrl,
+  packReceivers,
+  parseReceivers,
+  type Receiver,
+} from "./settings/notify-addresses.ts";
 export { isPackedRegistryFile, packRegistryFile, withPackedRegistryFile } from "./settings/private-registry.ts";
 export { heldVolumes, linkedVolumeRoots, type HeldVolume } from "./specs/held-volumes.ts";
 export { SettingError, type Culprit } from "./settings/setting-error.ts";

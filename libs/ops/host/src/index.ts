@@ -62,3 +62,5 @@ export { startLocalCluster, type LocalClusterOptions, type RunningCluster } from
 export { takeDown } from "./local/take-down.ts";
 export { importImage } from "./local/import-image.ts";
 export { kubeconfigForCaller, sudoKubeconfigPath } from "./local/sudo-kubeconfig.ts";
+export { notifierSocket } from "./notify/notifier-process.ts";
+export { pollPeer } from "./peers/peer-connections.ts";

@@ -322,11 +322,12 @@ class RunningApiServer implements ApiServer {
   }
 
   #monitoringPaths(): Pick<PathsOptions, "livez" | "readyz" | "metricsPages"> {
-    const { storeMetrics } = this.#options;
+    const { storeMetrics, problemMetrics } = this.#options;
     const livez = [...responseChecks, memberCheck(this.#options.store, this.#clock), ...this.#startup.checks()];
     const slis = new HealthSlis({ livez, readyz: this.#readyChecks() });
     const metricsPages = new Map<string, () => string | Promise<string>>([["slis", () => slis.text()]]);
     if (storeMetrics !== undefined) metricsPages.set("etcd", storeMetrics);
+    if (problemMetrics !== undefined) metricsPages.set("problems", problemMetrics);
     return { livez: slis.checks("livez"), readyz: slis.checks("readyz"), metricsPages };
   }
 

@@ -68,6 +68,8 @@ export interface ServeApiOptions extends SecurityOptions {
   readonly metrics: MetricsRegistry;
   /** Served at /metrics/etcd. */
   readonly storeMetrics?: (() => Promise<string>) | undefined;
+  /** Served at /metrics/problems. */
+  readonly problemMetrics?: (() => Promise<string>) | undefined;
   /** The time since the store was last in contact with a quorum. Without it, readiness is checked by reads alone. */
   readonly quorumContactAgeMs?: (() => number) | undefined;
   /** The distance to the farthest voter, which makes the readiness check more patient. */

@@ -37,8 +37,9 @@ export interface ServerOptions extends StoreThreadOptions, SecurityOptions {
   readonly defaultTolerationSeconds?: number | undefined;
   readonly audit?: AuditOptions | undefined;
   readonly manifests?: ManifestOptions | undefined;
-  /** The program supplies it. */
+  /** The program supplies these. */
   readonly startRouteExtension?: StartRouteExtension | undefined;
+  readonly problemMetrics?: (() => Promise<string>) | undefined;
 }
 
 export interface RunningApiServer {

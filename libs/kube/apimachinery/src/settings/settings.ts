@@ -280,6 +280,17 @@ const definitions = {
     "keep a copy of each local-path volume on another node, at most this far behind; 0: off. A new cluster has 60s",
     { default: "0", local, since: "0.7.0", inCopy: false },
   ),
+  // A copy's problems are not the original's, and its heartbeat would hide the original's silence.
+  notify: cluster("file", "where problems are sent: a file of URLs, one on each line; `config set` also takes URLs", {
+    local,
+    since: "0.7.0",
+    inCopy: false,
+  }),
+  "heartbeat-url": cluster("file", "requested each minute while the cluster is healthy; given like notify", {
+    local,
+    since: "0.7.0",
+    inCopy: false,
+  }),
   "server-replace-after": cluster("duration", "how long a voter is down before a standby replaces it; 0: never", {
     default: "5m",
     inCopy,

@@ -1,9 +1,13 @@
 // Turns an operator's input into valid shared settings.
+import { utf8 } from "@triarch/base";
 import type { ClusterConnection } from "@triarch/cluster-api";
 import { requireSafeKeyChange } from "@triarch/host";
 import {
   digestOf,
+  isAddressSetting,
   isDigest,
+  looksLikeUrl,
+  packReceivers,
   packRegistryFile,
   parseSettings,
   requireValidFlags,
@@ -66,9 +70,15 @@ async function digestsOf(
   given: unknown,
   files: Map<string, Uint8Array>,
 ): Promise<string[]> {
+  const values = [given].flat();
+  if (isAddressSetting(name) && values.some((value) => typeof value === "string" && looksLikeUrl(value))) {
+    const content = packReceivers(name, utf8(values.join("\n")));
+    files.set(digestOf(content), content);
+    return [digestOf(content)];
+  }
   if (Array.isArray(given) && !isListSetting(name)) throw usageError(`${name} must be a single value`);
   const digests: string[] = [];
-  for (const path of [given].flat().filter((value) => value !== "")) {
+  for (const path of values.filter((value) => value !== "")) {
     if (typeof path !== "string") throw usageError(`${name} must be the path of a file`);
     const content = isDigest(path) ? undefined : await contentOf(platform, name, path);
     if (content !== undefined) files.set(digestOf(content), content);
@@ -79,6 +89,7 @@ async function digestsOf(
 
 async function contentOf(platform: Platform, name: SettingName, path: string): Promise<Uint8Array> {
   const content = await readSettingFile(platform, name, path);
+  if (isAddressSetting(name)) return packReceivers(name, content);
   return name === "private-registry" ? packRegistryFile(platform, path, content) : content;
 }
 

@@ -30,6 +30,7 @@ import {
 import { messageOf, OperationError, usageError } from "@triarch/reporting";
 import { checkIngress } from "./load-balancers.ts";
 import { nodeFailoverMs } from "./node-failover.ts";
+import { isAddressSetting, looksLikeUrl, parseReceivers } from "./notify-addresses.ts";
 import { packRegistryFile } from "./private-registry.ts";
 import { readSettingFile } from "./shared-files.ts";
 import { checkSites } from "./sites.ts";
@@ -131,6 +132,11 @@ function parseValue(name: SettingName, given: unknown, label: string, folder: st
   if (typeof given !== "string" && typeof given !== "boolean") throw usageError(`${label} must be a single value`);
   const value = String(given);
   if (value === "") return value;
+  if (isAddressSetting(name) && looksLikeUrl(value))
+    throw usageError(
+      `${label} must be a file that contains the URL, because the URL is a secret`,
+      `or leave it out, and run \`triarch config set ${name} URL\` once the cluster runs`,
+    );
   const { type, choices } = settingTable[name];
   const [expected, isValid] = formats[type] ?? [choices?.join(" or "), () => choices?.includes(value) ?? true];
   if (!isValid(value)) throw usageError(`${label} must be ${expected}, not ${JSON.stringify(value)}`);
@@ -295,6 +301,7 @@ export async function requireFiles(settings: Settings, { platform }: WithPlatfor
       });
       if (name === "private-registry")
         await packRegistryFile(platform, file, await readSettingFile(platform, name, file));
+      else if (isAddressSetting(name)) parseReceivers(name, await readSettingFile(platform, name, file));
       else
         await readUserFile(file, { platform }).catch((error: unknown) => {
           throw usageError(`--${name}: ${messageOf(error)}`);

@@ -92,6 +92,7 @@ export class PortRoutes {
     if (route === "POST /v1/places") return (await this.#siteRoutes()).places(request);
     if (route === "POST /v1/wireguard") return (await this.#siteRoutes()).publish(request);
     if (route === "POST /v1/stopped") return this.#stopped(request);
+    if (route === "POST /v1/notifier") return this.#notifier(request);
     if (route === "POST /v1/files") return this.#files(request);
     if (route === "POST /v1/access" || route === "POST /v1/snapshots")
       return (await import("./admin-routes.ts")).handleAdminRoute(request, this.#options);
@@ -107,6 +108,11 @@ export class PortRoutes {
     const { platform, topology } = this.#options.host;
     const body = await readJson(request, bodyBytesMax);
     return (await import("../peers/stop-report.ts")).receiveStopReport(platform, topology, body);
+  }
+
+  async #notifier(request: IncomingMessage): Promise<unknown> {
+    requireAdministrator(request, "notifications");
+    return this.#options.supervised().notifier.forward(await readJson(request));
   }
 
   async #siteRoutes(): Promise<SiteRoutes> {

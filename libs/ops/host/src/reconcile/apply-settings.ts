@@ -1,5 +1,12 @@
 // Turns the cluster's settings into this host's: fetches their files, validates the result, and puts it on trial.
-import { digestOf, isPackedRegistryFile, mergeSettings, type SharedFiles } from "@triarch/host-files";
+import {
+  digestOf,
+  isAddressSetting,
+  isPackedRegistryFile,
+  mergeSettings,
+  parseReceivers,
+  type SharedFiles,
+} from "@triarch/host-files";
 import {
   appliesTo,
   differingSettings,
@@ -104,6 +111,7 @@ async function localValue(
       throw new OperationError("notFound", `no server has the file of ${name}`);
     if (name === "private-registry" && !(await isPackedRegistryFile(content)))
       throw usageError(`${name} names another kind of file`, `run \`triarch config set ${name} FILE\``);
+    if (isAddressSetting(name)) parseReceivers(name, content);
     paths.push(await files.write(content));
   }
   return isListSetting(name) ? paths : paths.join();

@@ -19,6 +19,7 @@ import { forwardingLogger, type Logger } from "@triarch/telemetry";
 import type { ClusterObjects } from "../controllers/cluster-objects.ts";
 import { AgentTrust } from "../keys/agent-trust.ts";
 import { KeySync } from "../keys/key-sync.ts";
+import type { NotifierProcess } from "../notify/notifier-process.ts";
 import type { Machine } from "../machine/machine.ts";
 import { settingsProblems } from "./apply-settings.ts";
 import { Credentials } from "./credentials.ts";
@@ -49,6 +50,7 @@ export interface ReconcilerOptions {
   readonly supervisor: Supervisor;
   readonly processes: () => readonly HostProcess[];
   readonly files: SharedFiles;
+  readonly notifier?: NotifierProcess | undefined;
   /** Absent on an agent, and in a scratch cluster whose objects must not change. */
   readonly objects: ClusterObjects | undefined;
 }
@@ -176,6 +178,7 @@ export class Reconciler {
       if (outcome.report.hasQuorum && (leading === undefined || outcome.report.memberRole === "leader"))
         leading = observation;
     }
+    await this.#attempt("run the notifier", async () => this.#options.notifier?.follow([...this.reports.values()]));
     const quorum = leading?.observed.quorum;
     if (quorum === undefined) return outcomes;
     const reports = { own: [...this.reports.values()], peers: leading?.reports ?? [] };

@@ -16,6 +16,8 @@ import { type Logger } from "@triarch/telemetry";
 import { ClusterObjects } from "../controllers/cluster-objects.ts";
 import { systemPorts } from "../controllers/system/system-ports.ts";
 import type { Machine } from "../machine/machine.ts";
+import { NotifierProcess } from "../notify/notifier-process.ts";
+import { problemCounter } from "../notify/problem-counts.ts";
 import { Reconciler } from "./reconciler.ts";
 
 export interface SuperviseOptions {
@@ -33,6 +35,7 @@ export interface Supervised {
   readonly supervisor: Supervisor;
   readonly reconciler: Reconciler;
   readonly files: SharedFiles;
+  readonly notifier: NotifierProcess;
   readonly objects: ClusterObjects | undefined;
 }
 
@@ -64,6 +67,8 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
         refresh: async () => void (await reconciler.pass()),
         rotate: () => reconciler.rotate(),
         hosts: async () => [...reconciler.reports.values()],
+        notifier: (body) => notifier.forward(body),
+        problems: problemCounter(platform, machine.topology.paths),
         ...requests,
       },
       gauges: [
@@ -80,6 +85,7 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
     },
     { platform },
   );
+  const notifier: NotifierProcess = new NotifierProcess(platform, machine, supervisor);
   const files = new SharedFiles(machine.topology.paths.pki, { platform });
   const objects =
     machine.topology.servers.length > 0 && !serversOnly
@@ -96,8 +102,9 @@ export function supervise(options: SuperviseOptions, { platform }: WithPlatform)
     }
     return cached.processes;
   };
-  const reconciler = new Reconciler({ machine, supervisor, processes, files, objects, logger }, { platform });
-  return { supervisor, reconciler, files, objects };
+  const parts = { machine, supervisor, processes, files, objects, logger };
+  const reconciler = new Reconciler({ ...parts, notifier: serversOnly ? undefined : notifier }, { platform });
+  return { supervisor, reconciler, files, notifier, objects };
 }
 
 /** A server that exits is restarted before the next pass, and would create an empty store if its own has just gone. */
