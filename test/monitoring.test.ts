@@ -46,6 +46,12 @@ async function recordDrill(cluster: TestCluster): Promise<void> {
   await cluster.mustKubectl(["patch", "drill", "recorded", "--subresource=status", "--type=merge", "-p", patch]);
 }
 
+function writeNode(cluster: TestCluster): string {
+  const file = cluster.file("node.json");
+  writeFileSync(file, JSON.stringify({ apiVersion: "v1", kind: "Node", metadata: { name: "never-ready" } }));
+  return file;
+}
+
 t.test("every metric in use is exposed", { skip: await needsKubectl() }, async (t) => {
   const basePort = 19_600;
   const cluster = await TestCluster.create({ runtime: "hollow", basePort, masters: 1, workers: 0 });
@@ -61,11 +67,14 @@ t.test("every metric in use is exposed", { skip: await needsKubectl() }, async (
     const metrics = await cluster.mustKubectl(["get", "--raw", "/metrics"]);
     return metrics.includes('drill="recorded"') ? metrics : undefined;
   });
+  // Only a cluster with a problem has a series of triarch_problems.
+  await cluster.mustKubectl(["create", "-f", writeNode(cluster)]);
+  exposed += await cluster.mustKubectl(["get", "--raw", "/metrics/problems"]);
   for (const origin of [`https://127.0.0.1:${basePort + 10}`, `http://127.0.0.1:${basePort + 40}`]) {
     exposed += await (await request(`${origin}/metrics`, { dispatcher })).body.text();
   }
   const expressions = [...queries, ...alerts.groups.flatMap((group) => group.rules.map(({ expr }) => expr))];
-  const used = expressions.join(" ").match(/\b[a-z]+(_[a-z]+){2,}/g) ?? [];
+  const used = expressions.join(" ").match(/\btriarch_problems|\b[a-z]+(_[a-z]+){2,}/g) ?? [];
   t.ok(used.length > 20);
   t.strictSame(
     used.filter((name) => !new RegExp(`^${name}[ {]`, "m").test(exposed)),

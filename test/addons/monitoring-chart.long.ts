@@ -39,6 +39,7 @@ const serverCount = Number(process.env["TRIARCH_CHART_SERVERS"] ?? 3);
 const expectedTargets = {
   apiserver: serverCount,
   etcd: serverCount,
+  "triarch-problems": serverCount,
   "kube-controller-manager": serverCount,
   "kube-scheduler": serverCount,
   "kube-proxy": serverCount,

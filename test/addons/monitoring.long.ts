@@ -29,6 +29,7 @@ const measuredSeconds = 150;
 const expectedTargets = {
   apiserver: 3,
   etcd: 3,
+  "triarch-problems": 3,
   "kube-scheduler": 3,
   "kube-controller-manager": 3,
   "kube-proxy": 2,
