@@ -1,5 +1,5 @@
 // Executes docs/guides/notifications.md on the install guide's cluster. Each failure must give one message and one that it
-// is over, at a mail server and at Alertmanager. TRIARCH_QUIET_MINUTES shortens the quiet hour.
+// is over, at a mail server and at Alertmanager. QUIET_MINUTES shortens the quiet hour.
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import t, { type Test } from "tap";
@@ -14,7 +14,7 @@ import { install, prepare, skip as withoutShop, type ShopSite } from "./shop-sit
 import { loadTraefik, needsTraefik } from "./traefik.ts";
 
 const [timeout, patienceMs, pollMs] = [3 * 3_600_000, 600_000, 2_000];
-const quietMs = Number(process.env["TRIARCH_QUIET_MINUTES"] ?? 60) * 60_000;
+const quietMs = Number(process.env["QUIET_MINUTES"] ?? 60) * 60_000;
 const skip =
   withoutShop ||
   withoutMailServer ||
