@@ -29,6 +29,7 @@ import { SocketApi } from "./server/socket-api.ts";
 import { departureGuard } from "./copies/standby/departures.ts";
 import { mirrorOf, StaticPods } from "./static/static-pods.ts";
 import { claimNamesWriter } from "./volumes/claim-names.ts";
+import { fillCheckMs, reportFullVolumes } from "./volumes/full-volumes.ts";
 import { IsolatedFiles } from "./volumes/isolation/isolated-files.ts";
 import { runLocalPathReclaimer } from "./volumes/local-path-reclaimer.ts";
 import { claimIndex } from "./volumes/volume-manager.ts";
@@ -140,12 +141,23 @@ export async function runKubelet(platform: Platform, given: KubeletOptions, sign
   if (runtime.simulated !== true)
     resources.use(startHostRepairs({ ...options, nodeApis, hasShutdownDropIn: () => hasDropIn }, context, manager));
 
+  const pathOf = (volume: PersistentVolume): string => localVolumes.pathOf(volume);
+  const fills = new SerialTask(platform.timers, async () => {
+    if (directories?.pools === undefined) return undefined;
+    await reportFullVolumes({ client, node, volumes: () => volumes.lister.list(), pathOf, directories }).catch(
+      (error: unknown) => logger.warn({ error: messageOf(error) }, "failed to report the full volumes; retrying"),
+    );
+    return fillCheckMs;
+  });
+  resources.defer(() => void fills.close());
+
   const followApi = async (): Promise<void> => {
     await Promise.all([pods, services, nodes].map((informer) => informer.start(signal)));
     synced = true;
     context.addresses?.follow(pods);
     followPods(pods, manager, statics);
     await volumes.start(signal);
+    fills.request();
     // The guard waits for the pods, whose volumes are known now.
     if (context.fence !== undefined) manager.relist();
     copies?.start();

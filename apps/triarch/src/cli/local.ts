@@ -41,13 +41,19 @@ export function registerLocalCommands(platform: Platform, program: Command): voi
     .option("-y, --yes", "do not prompt before deleting a server that the quorum needs")
     .action(lazy(platform, async () => (await import("../commands/down.ts")).downCommand));
 
-  targeting(platform, program.command("status"))
+  targeting(platform, program.command("status"), { kubeconfig: "a kubeconfig" })
     .description("show members, nodes, how many failures are tolerated, and problems with their remedies")
     .addOption(json())
     .option("--watch", "refresh every second")
+    .addOption(
+      new Option(
+        "--check",
+        "exit with 1 if the cluster does not serve, 3 if it has problems, and 4 if a part is unknown",
+      ).conflicts("watch"),
+    )
     .action(lazy(platform, async () => (await import("../commands/status.ts")).statusCommand));
 
-  targeting(platform, program.command("forecast"))
+  targeting(platform, program.command("forecast"), { kubeconfig: "a kubeconfig" })
     .description(
       "show what the loss of each machine, each zone and all servers would do to your workloads; exit code 1 if one machine can keep one down",
     )

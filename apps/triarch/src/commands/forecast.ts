@@ -1,7 +1,7 @@
 // `triarch forecast`.
 import colours from "picocolors";
-import { openCluster, type ClusterTarget } from "@triarch/cluster-api";
-import { readForecast } from "@triarch/admin";
+import type { ClusterTarget } from "@triarch/cluster-api";
+import { openReadable, readForecast } from "@triarch/admin";
 import {
   claimText,
   driversText,
@@ -23,29 +23,41 @@ interface ForecastOptions extends ClusterTarget {
   readonly namespace?: string;
 }
 
-/** @returns 1 if the loss of one machine would leave a workload down without a bound */
+/** @returns 1 if the loss of one machine would leave a workload down without a bound, or one is waiting for its machine now */
 export async function forecastCommand(
   platform: Platform,
   options: ForecastOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  const forecast = await readForecast(await openCluster(options, { platform }), {
+  const forecast = await readForecast(await openReadable(options, { platform }), {
     namespace: options.namespace,
     signal,
   });
   platform.console.log(options.output === "json" ? printableJson(forecast) : render(forecast));
-  return forecast.losses.some(({ kind, workloads }) => kind === "machine" && workloads.some(isLasting)) ? 1 : 0;
+  const isWaiting = forecast.down?.some(({ machines }) => machines.length > 0) === true;
+  return isWaiting || forecast.losses.some(({ kind, workloads }) => kind === "machine" && workloads.some(isLasting))
+    ? 1
+    : 0;
 }
 
 function render(forecast: Forecast): string {
   const causes = forecast.losses.flatMap(({ workloads }) => workloads).flatMap((workload) => workload.causes);
   const remedies = new Map(causes.map(({ code, remedy }) => [code, remedy]));
   const parts = forecast.losses.map(renderLoss);
+  if (forecast.down !== undefined) {
+    const rows = forecast.down.map(({ namespace, kind, name, machines }) => [
+      namespace,
+      `${kind}/${name}`,
+      machines.length === 0 ? "it fits on no node" : `it waits for ${machines.join(", ")}, which has its data`,
+    ]);
+    parts.unshift(`${colours.bold("Down now")}\n${renderTable(["NAMESPACE", "WORKLOAD", "CAUSE"], rows)}`);
+  }
   if (forecast.claims.length > 0)
     parts.push([colours.bold("Loss of all machines"), ...renderClaims(forecast.claims)].join("\n"));
   if (remedies.size > 0) parts.push(renderTable(["CAUSE", "REMEDY"], [...remedies]));
   for (const note of [driversText(forecast), watchdogText(forecast)])
     if (note !== undefined) parts.push(printable(note));
+  if (forecast.unknown !== undefined) parts.push(`Unknown to this user: ${forecast.unknown.join("; ")}.`);
   return [...parts, `Summary: ${summaryLine(forecast)}.`].join("\n\n");
 }
 

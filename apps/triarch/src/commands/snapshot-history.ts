@@ -11,6 +11,8 @@ import {
 import { withNotes } from "../output/progress.ts";
 
 const shownFieldsMax = 4;
+const deletionNote =
+  "Kubernetes stores no author of a deletion. The audit log has it, if the setting audit-policy-file is set.";
 
 export async function snapshotHistoryCommand(
   platform: Platform,
@@ -34,11 +36,12 @@ function renderHistory(entries: readonly HistoryEntry[]): string {
   const rows = entries.map(({ time, isExact, revision, change, namespace, manager, fields }) => {
     const more = fields.length > shownFieldsMax ? [`and ${fields.length - shownFieldsMax} more`] : [];
     const shown = [...fields.slice(0, shownFieldsMax), ...more].join(", ");
-    return [isExact ? time : `by ${time}`, String(revision), change, namespace || "-", manager || "-", shown];
+    return [isExact ? time : `by ${time}`, String(revision), change, namespace || "-", manager || "unknown", shown];
   });
   const table = renderTable(["TIME", "REVISION", "CHANGE", "NAMESPACE", "MANAGER", "FIELDS"], rows);
-  const hint = restoreHint(entries);
-  return hint === undefined ? table : `${table}\n\n${hint}`;
+  const hasDeletion = entries.some((entry) => entry.change === "deleted" || startsDeletion(entry));
+  const notes = [...(hasDeletion ? [deletionNote] : []), restoreHint(entries) ?? []].flat();
+  return notes.length === 0 ? table : `${table}\n\n${notes.join("\n")}`;
 }
 
 /** Names the revision that undoes the last change. */

@@ -13,7 +13,7 @@ import {
   type ObjectOutcome,
   type SourceOptions,
 } from "@triarch/recovery";
-import { steadyProgress, terminalProgress, withNotes } from "../output/progress.ts";
+import { terminalProgress, withNotes } from "../output/progress.ts";
 
 export async function snapshotSaveCommand(
   platform: Platform,
@@ -90,7 +90,7 @@ export async function snapshotRestoreCommand(
   try {
     if (namespace !== undefined) {
       const print = ({ label, outcome }: ObjectOutcome): void => platform.console.log(printable(`${label} ${outcome}`));
-      const progress = steadyProgress(platform);
+      const progress = terminalProgress(platform);
       const { failed } = await restoreNamespace(file, withNotes(platform, { ...options, namespace, progress }), print, {
         signal,
         platform,

@@ -15,6 +15,7 @@ import type { Platform } from "@triarch/platform";
 export interface StatusOptions extends ClusterTarget {
   readonly output?: "json";
   readonly watch?: boolean;
+  readonly check?: boolean;
 }
 
 /** Refresh interval of `--watch`. */
@@ -22,14 +23,27 @@ const watchIntervalMs = 1_000;
 /** A forecast reads every pod. */
 const refreshesPerForecast = 60;
 
-/** @returns 1 if the cluster does not serve or is split */
+/** 2 is for invalid usage. */
+const exitCodes = { healthy: 0, notServing: 1, problems: 3, incomplete: 4 };
+
+export function exitCodeOf(
+  status: Pick<ClusterStatus, "available" | "problems" | "unknown">,
+  { check }: Pick<StatusOptions, "check">,
+): number {
+  if (!status.available) return exitCodes.notServing;
+  if (check !== true) return exitCodes.healthy;
+  if (status.problems.length > 0) return exitCodes.problems;
+  return status.unknown === undefined ? exitCodes.healthy : exitCodes.incomplete;
+}
+
 export async function statusCommand(platform: Platform, options: StatusOptions, signal: AbortSignal): Promise<number> {
   const readStatus = statusReader(options, { platform });
   let forecast: string | undefined;
   for (let refreshes = 0; ; refreshes++) {
     const status = await readStatus();
-    // An agent may not read pods, and a server that is down would make the forecast wait for it too.
+    // An agent or a viewer may not read pods, and a server that is down would make the forecast wait for it too.
     const canForecast =
+      status.clusterId !== "" &&
       status.members.length > 0 &&
       status.nodes.length > 0 &&
       status.members.every(({ role }) => role !== "unreachable");
@@ -42,7 +56,7 @@ export async function statusCommand(platform: Platform, options: StatusOptions, 
     const text = options.output === "json" ? printableJson(status) : renderStatus(platform, status, forecast);
     if (options.watch === true && platform.process.stdout.isTTY) platform.process.stdout.write("\u001b[H\u001b[2J");
     platform.console.log(text);
-    if (options.watch !== true || signal.aborted) return status.available ? 0 : 1;
+    if (options.watch !== true || signal.aborted) return exitCodeOf(status, options);
     await platform.timers.sleep(watchIntervalMs, { signal }).catch(() => undefined);
     if (signal.aborted) return 0;
   }
@@ -58,12 +72,10 @@ function renderStatus(platform: Platform, status: ClusterStatus, forecast: strin
     status.members.map((row) => [
       row.name,
       role(row.role),
-      ...[row.term, row.revision, row.appliedIndex, row.lag].map((value) =>
-        row.role === "unreachable" ? "-" : String(value),
-      ),
+      ...[row.term, row.revision, row.appliedIndex, row.lag].map((value) => (row.id === "" ? "-" : String(value))),
       row.pid === null ? "-" : String(row.pid),
       row.apiUrl,
-      row.etcdUrl,
+      row.etcdUrl || "-",
     ]),
   );
   const components = renderTable(
@@ -84,7 +96,11 @@ function renderStatus(platform: Platform, status: ClusterStatus, forecast: strin
       row.runtime,
     ]),
   );
-  const parts = [printable(`cluster ${status.clusterId}, runtime ${status.runtime}`)];
+  const parts = [
+    status.clusterId === ""
+      ? "as far as the API shows this user"
+      : printable(`cluster ${status.clusterId}, runtime ${status.runtime}`),
+  ];
   if (status.members.length > 0) parts.push(members);
   if (status.failuresTolerated !== null)
     parts.push(`tolerates ${status.failuresTolerated} more server failure${status.failuresTolerated === 1 ? "" : "s"}`);
@@ -108,6 +124,7 @@ function renderStatus(platform: Platform, status: ClusterStatus, forecast: strin
   const warnings = [...risks, ...(status.warnings ?? [])];
   if (warnings.length > 0)
     parts.push(warnings.map((line) => `${colours.yellow("warning:")} ${printable(line)}`).join("\n"));
+  if (status.unknown !== undefined) parts.push(`${colours.yellow("unknown:")} ${status.unknown.join("; ")}`);
   if (status.problems.length > 0) parts.push(renderProblems(status));
   return parts.join("\n\n");
 }

@@ -64,7 +64,7 @@ function promotedLine({ claims, node, state, message, ofMs = 0 }: HandoverResult
 
 function contextOf(platform: Platform, session: Session, flags: StandbyFlags, signal: AbortSignal) {
   const confirm = async (): Promise<void> => {
-    if (await isConfirmed(platform, session, { yes: flags.yes, signal })) return;
+    if (await isConfirmed(platform, { yes: flags.yes, signal })) return;
     throw new OperationError("notConfirmed", "the command was not confirmed; nothing was changed", {
       remedy: "pass --yes",
     });

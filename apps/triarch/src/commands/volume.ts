@@ -60,7 +60,7 @@ export async function restoreCommand(
   const intent = parseRestoreOptions(platform, claim, flags, note);
   const outcome = await withSession(platform, flags, (session) => {
     const confirm = async (): Promise<void> => {
-      if (await isConfirmed(platform, session, { yes: flags.yes, signal })) return;
+      if (await isConfirmed(platform, { yes: flags.yes, signal })) return;
       throw new OperationError("notConfirmed", "the restore was not confirmed; nothing was changed", {
         remedy: "pass --yes, or keep the present files by restoring with --to-claim or --to-dir",
       });

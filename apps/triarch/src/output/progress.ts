@@ -1,24 +1,15 @@
 // Progress of long work: one line per step, with its outcome and how long it took. On a terminal the running step shows
-// a moving mark and the latest detail; elsewhere a long step writes a line whenever its detail has changed.
+// a moving mark and the latest detail; elsewhere a long step writes a line every few seconds.
 import colours from "picocolors";
 import { messageOf, printable, type Progress } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 
 const frames = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "⠧", "⠇", "⠏"];
 const titleWidth = 34;
-const logPeriodMs = 10_000;
-const steadyPeriodMs = 2_500;
+/** Shorter than the silence that `watchSilence` allows, so a step's own line comes first. */
+const logPeriodMs = 2_400;
 
-/** Without a terminal too, it writes a line every few seconds, even if the detail has not changed. */
-export function steadyProgress(platform: Platform): Progress {
-  return terminalProgress(platform, platform.process.stderr, { isSteady: true });
-}
-
-export function terminalProgress(
-  platform: Platform,
-  stream = platform.process.stderr,
-  { isSteady = false } = {},
-): Progress {
+export function terminalProgress(platform: Platform, stream = platform.process.stderr): Progress {
   const live = stream.isTTY;
   const write = (line: string): void => void stream.write(`${live ? "\r\u001b[2K" : ""}${line}\n`);
   return {
@@ -33,15 +24,8 @@ export function terminalProgress(
           `\r\u001b[2K${colours.cyan(frames[frame] ?? "")} ${title.padEnd(titleWidth)} ${colours.dim(detail.slice(0, room))}`,
         );
       };
-      let logged: string | undefined;
-      const log = (): void => {
-        if (isSteady || detail !== logged)
-          write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
-        logged = detail;
-      };
-      const timer = live
-        ? platform.timers.every(100, paint)
-        : platform.timers.every(isSteady ? steadyPeriodMs : logPeriodMs, log).unref();
+      const log = (): void => write(`… ${title.padEnd(titleWidth)} ${[detail, seconds()].filter(Boolean).join("  ")}`);
+      const timer = live ? platform.timers.every(100, paint) : platform.timers.every(logPeriodMs, log).unref();
       const seconds = (): string => colours.dim(`${((platform.clock.monotonicMs() - startedAt) / 1000).toFixed(1)} s`);
       try {
         const result = await work({ detail: (text) => (detail = printable(text)) });

@@ -1,6 +1,6 @@
 // What the loss of each machine, each zone and all servers would do to each workload. Pure.
 import type { Pod } from "@triarch/apimachinery";
-import { guardTiming, isFencedInPlace, mobilityOf } from "@triarch/failover";
+import { claimsOf, conditionOf, guardTiming, isFencedInPlace, mobilityOf } from "@triarch/failover";
 import { isBeingDeleted, nameOf } from "@triarch/reconcile";
 import { cause, stuck } from "./causes.ts";
 import { IndexedState, type ClusterState } from "./cluster-state.ts";
@@ -10,7 +10,7 @@ import { Loss } from "./loss.ts";
 import { byOutcome, outcomeOf, type Workload } from "./outcome.ts";
 import { Placer, type Fates } from "./placement.ts";
 import { afterQuotas } from "./quotas.ts";
-import { idText, type Forecast, type LossForecast, type WorkloadForecast } from "./report.ts";
+import { idText, type DownWorkload, type Forecast, type LossForecast, type WorkloadForecast } from "./report.ts";
 import { backendsOf } from "./services.ts";
 import { Standbys, type Takeovers } from "./standbys.ts";
 import { afterFileServers, afterLossOf, fileServers, localClaims, opaqueDrivers } from "./storage.ts";
@@ -66,6 +66,7 @@ export function forecast(
     cluster,
     shown.flatMap(({ pods }) => pods),
   );
+  const down = downWorkloads(cluster, workloads, claims).filter(isShown);
   const allServers = new Set(state.servers.map(({ name }) => name));
   return {
     workloads: shown.map(({ id }) => id),
@@ -73,7 +74,26 @@ export function forecast(
     claims: claims.map(({ claim }) => afterLossOf(state, allServers, claim)),
     drivers,
     nodesWithoutWatchdog: nodesWithoutWatchdog(state),
+    ...(down.length > 0 && { down }),
   };
+}
+
+function downWorkloads(
+  { state }: IndexedState,
+  placed: readonly Workload[],
+  claims: ReturnType<typeof localClaims>,
+): readonly DownWorkload[] {
+  const placedIds = new Set(placed.map(({ id }) => idText(id)));
+  const nodesOf = new Map(claims.map(({ claim, nodes }) => [`${claim.namespace}/${claim.name}`, nodes]));
+  const unplaced = state.pods.filter(
+    (pod) => !isBeingDeleted(pod) && conditionOf(pod, "PodScheduled")?.status === "False",
+  );
+  return [...Map.groupBy(unplaced, (pod) => idText(workloadOf(pod)))]
+    .filter(([id]) => !placedIds.has(id))
+    .map(([, pods]) => ({
+      ...workloadOf(pods[0] ?? {}),
+      machines: [...new Set(pods.flatMap(claimsOf).flatMap((claim) => nodesOf.get(claim) ?? []))].sort(),
+    }));
 }
 
 /** A guard adds its watchdog's timeout to the time within which its pods stop. */

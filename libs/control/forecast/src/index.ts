@@ -14,4 +14,4 @@ export {
   watchdogText,
 } from "./report.ts";
 export type { ClaimForecast, Forecast, LossForecast, WorkloadForecast } from "./report.ts";
-export { moveAllowanceMs } from "./workloads.ts";
+export { moveAllowanceMs, workloadOf } from "./workloads.ts";

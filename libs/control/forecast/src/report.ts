@@ -59,6 +59,15 @@ export interface Forecast {
   readonly drivers: readonly string[];
   /** The nodes that hold a commitment of node failover, and have no watchdog to keep it if triarch cannot. */
   readonly nodesWithoutWatchdog: readonly string[];
+  /** Those with no pod on a node, and one that fits on none. No loss lists them. Absent if there is none. */
+  readonly down?: readonly DownWorkload[];
+  /** What a user who is no administrator cannot read. */
+  readonly unknown?: readonly string[];
+}
+
+export interface DownWorkload extends WorkloadId {
+  /** Those that have its volumes. */
+  readonly machines: readonly string[];
 }
 
 const namedNodesMax = 20;
@@ -121,7 +130,7 @@ function ageText(ageMs: number): string {
 }
 
 /** Each workload counts once, with the worst that any one machine can do to it. */
-export function summaryLine({ workloads, losses }: Forecast): string {
+export function summaryLine({ workloads, losses, down = [] }: Forecast): string {
   const single = losses.filter(({ kind }) => kind === "machine");
   const affected = [
     ...Map.groupBy(
@@ -149,5 +158,6 @@ export function summaryLine({ workloads, losses }: Forecast): string {
     agesMs.length > 0 &&
       `${agesMs.length} ${agesMs.length === 1 ? "claim" : "claims"} may lose the writes of up to ${ageText(ageMsMax)}`,
   ];
-  return `if any one machine is lost, ${parts.filter(Boolean).join(", ")}`;
+  const already = down.length === 0 ? "" : `; ${down.length} more ${down.length === 1 ? "is" : "are"} down already`;
+  return `if any one machine is lost, ${parts.filter(Boolean).join(", ")}${already}`;
 }

@@ -135,3 +135,4 @@ export * from "./volumes/volume-pool.ts";
 export * from "./volumes/volume-changes.ts";
 export * from "./volumes/volume-holding.ts";
 export * from "./volumes/standby-report.ts";
+export { formatVolumeFills, fullVolumesAnnotation, volumeFillOf, type VolumeFill } from "./volumes/volume-fill.ts";

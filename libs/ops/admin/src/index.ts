@@ -63,3 +63,4 @@ export type { HandoverResult } from "./volumes/handover-requests.ts";
 export { moveVolume } from "./volumes/move-volume.ts";
 export { promoteVolumes } from "./volumes/promote-volumes.ts";
 export { discardSetAside } from "./volumes/set-aside.ts";
+export { openReadable } from "./cluster/viewer.ts";

@@ -32,9 +32,9 @@ function clusterWith(...records: HolderRecord[]) {
   return { client: client as unknown as KubeClient, deleted };
 }
 
-async function linesFor(record: HolderRecord): Promise<string> {
+async function linesFor(record: HolderRecord, servers: readonly string[] = []): Promise<string> {
   const holders = await readAwaitedMachines(systemPlatform, clusterWith(record).client);
-  return awaitedMachineProblems(holders).map(problemLine).join("\n");
+  return awaitedMachineProblems(holders, new Set(servers)).map(problemLine).join("\n");
 }
 
 t.test("status names what is awaited, with the command", async (t) => {
@@ -52,6 +52,7 @@ t.test("status names what is awaited, with the command", async (t) => {
   t.match(await linesFor({ id: "live", node: "live", pods: [], unknown }), /has not reported.*; wait until/);
   const lost = { id: "silent", node: "silent", pods: [], unknown: { ...unknown, mayBeLost: true } };
   t.match(await linesFor(lost), /`kubectl delete node silent` if it is gone for good$/);
+  t.match(await linesFor(lost, ["silent"]), /`triarch member remove silent` if it is gone for good$/);
 });
 
 t.test("confirm-off releases no machine that responds", async (t) => {

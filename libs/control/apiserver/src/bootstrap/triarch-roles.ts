@@ -8,6 +8,22 @@ export const triarchRoles: RoleTables = {
       labels: { "rbac.authorization.k8s.io/aggregate-to-view": "true" },
       rules: ["get list watch | metrics.k8s.io | nodes pods"],
     },
+    // What `triarch status` and `triarch forecast` read, except Secrets. Nobody is bound to it.
+    "system:triarch:status-reader": {
+      rules: [
+        "get list | core | configmaps namespaces nodes persistentvolumeclaims persistentvolumes pods replicationcontrollers resourcequotas services",
+        "get list | apps | daemonsets deployments replicasets statefulsets",
+        "list | batch | jobs",
+        "list | coordination.k8s.io | leases",
+        "list | networking.k8s.io | ingresses",
+        "list | policy | poddisruptionbudgets",
+        "list | storage.k8s.io | csidrivers csinodes csistoragecapacities storageclasses",
+        "list | resource.k8s.io | deviceclasses devicetaintrules resourceclaims resourceclaimtemplates resourceslices",
+        "list | admissionregistration.k8s.io | mutatingwebhookconfigurations validatingwebhookconfigurations",
+        "list | rbac.authorization.k8s.io | clusterrolebindings rolebindings",
+        "get list | triarch.dev | clusters hosts nodepools",
+      ],
+    },
     // kube-proxy authorizes the requests to its metrics port, which Kubernetes' does not.
     "system:triarch:kube-proxy-reviews": {
       rules: ["create | authentication.k8s.io | tokenreviews", "create | authorization.k8s.io | subjectaccessreviews"],

@@ -19,7 +19,7 @@ export type ProblemSubject =
   | "volumes"
   | `machine/${string}`
   | `addon/${string}`
-  | `${"claim" | "workload" | "secret"}/${string}/${string}`;
+  | `${"claim" | "secret"}/${string}/${string}`;
 
 export interface StatusProblem {
   readonly code:
@@ -42,6 +42,10 @@ export interface StatusProblem {
     | "machineAwaited"
     | "nodeOutOfService"
     | "nodeUnfenceable"
+    | "addonFailing"
+    | "workloadDown"
+    | "ingressCertificateExpiring"
+    | "volumeNearlyFull"
     | "volumeMissing"
     | "volumeFillsDisk"
     | "machineKept"

@@ -1,5 +1,5 @@
 // Copies from a cluster what a forecast needs. It writes nothing.
-import { ifExists, type ClusterConnection, type ClusterObject } from "@triarch/cluster-api";
+import { hasStatus, ifExists, type ClusterConnection, type ClusterObject } from "@triarch/cluster-api";
 import {
   guardNamespace,
   rosterName,
@@ -22,10 +22,13 @@ import { configMapsOf, forecast, summaryLine, type ClusterState, type Forecast, 
 import { nodeFailoverMs } from "@triarch/host-files";
 import { settingList, type Settings } from "@triarch/plans";
 import { messageOf, OperationError } from "@triarch/reporting";
+import { allOf } from "../cluster/all-of.ts";
 import { readClusterObject, readHosts } from "../cluster/objects.ts";
+import { readerRole, type Viewer } from "../cluster/viewer.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 import { readBackupState } from "../snapshots/schedule.ts";
 import { queryMembers } from "../status/members.ts";
+import { probeMembers } from "../status/viewer-facts.ts";
 import { longestDistanceMs } from "../status/round-trips.ts";
 
 const userAgent = "triarch-forecast";
@@ -36,6 +39,10 @@ const summary = { podsMax: 500, timeoutMs: 3_000 };
 const nodeMonitorGraceMs = 40_000;
 /** The rest is not searched. */
 const configMaps = { countMax: 1_000, lengthMax: 32_000 };
+const unknownToViewers = [
+  "the servers' distance and their own flags, which can lengthen a bound",
+  "whether the backups' key is kept elsewhere, which is not assumed",
+];
 const running = { fieldSelector: "status.phase!=Succeeded,status.phase!=Failed" };
 const admissionGroup = "admissionregistration.k8s.io";
 const webhookKinds = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
@@ -62,18 +69,29 @@ type PlainList =
   | "csiDrivers"
   | "capacities";
 
-/** @throws OperationError if the namespace does not exist */
+/** @throws OperationError if the namespace does not exist, or the user may not read all that decides an outcome */
 export async function readForecast(
-  cluster: ClusterConnection,
+  cluster: ClusterConnection | Viewer,
   { namespace, signal }: { readonly namespace?: string | undefined; readonly signal: AbortSignal },
 ): Promise<Forecast> {
   const client = await cluster.connect(userAgent);
-  const state = await readState(cluster, client, signal).finally(() => client.close());
+  const state = await readState(cluster, client, signal)
+    .catch(explainForbidden)
+    .finally(() => client.close());
   if (namespace !== undefined && !state.namespaces.some(({ metadata }) => metadata?.name === namespace))
     throw new OperationError("notFound", `there is no namespace ${namespace}`, {
       remedy: "see `kubectl get namespaces`",
     });
-  return forecast(state, { namespace });
+  return { ...forecast(state, { namespace }), ...("isViewer" in cluster && { unknown: unknownToViewers }) };
+}
+
+/** A forecast from a part of the objects would be wrong, and not just incomplete. */
+function explainForbidden(cause: unknown): never {
+  if (!hasStatus(cause, 403)) throw cause;
+  throw new OperationError("rejected", `the forecast is unknown: ${messageOf(cause)}`, {
+    remedy: `an administrator can bind you to the ClusterRole ${readerRole}; see docs/guides/credentials.md#let-a-person-read-the-status`,
+    cause,
+  });
 }
 
 /** One line for `status`. @returns undefined if no pod runs */
@@ -97,13 +115,17 @@ export async function readForecastSummary(cluster: ClusterConnection): Promise<s
   }
 }
 
-async function readState(cluster: ClusterConnection, client: KubeClient, signal: AbortSignal): Promise<ClusterState> {
+async function readState(
+  cluster: ClusterConnection | Viewer,
+  client: KubeClient,
+  signal: AbortSignal,
+): Promise<ClusterState> {
   const list: List = (ref, options = {}) => listAll(client, ref, { ...options, signal });
   // At a distance, reads that followed each other would take seconds.
   const { clusterObject, members, failover, workloads, owners, bindings, configurations, devices, plain } = await allOf(
     {
       clusterObject: readClusterObject(client),
-      members: readServers(cluster, client),
+      members: "isViewer" in cluster ? probeServers(cluster, client) : readServers(cluster, client),
       failover: readFailover(list),
       workloads: list<Pod>(resourceRefs.pods, running).then(async (pods) => ({
         pods,
@@ -144,7 +166,8 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
       }),
     },
   );
-  const settings = clusterObject?.status?.rollout?.settled ?? cluster.settings;
+  const ownSettings = "isViewer" in cluster ? {} : cluster.settings;
+  const settings = clusterObject?.status?.rollout?.settled ?? ownSettings;
   const hasCopies = plain.volumes.some((volume) => savedRecordOf(volume) !== undefined);
   const { isEtcdClosed, ...servers } = members;
   return {
@@ -156,7 +179,7 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
     ...plain,
     nodeFailoverMs: nodeFailoverMs(settings),
     nodeMonitorGraceMs,
-    opaqueSetting: opaqueSettingOf({ ...cluster.settings, ...settings }),
+    opaqueSetting: opaqueSettingOf({ ...ownSettings, ...settings }),
     owners: owners.flat(),
     devices,
     boundAccounts: bindings.flat().flatMap(boundAccountsOf),
@@ -166,16 +189,17 @@ async function readState(cluster: ClusterConnection, client: KubeClient, signal:
 
 /** Without the etcd ports, the Cluster object names the destination, but does not say who has its key. */
 async function readVolumeDestination(
-  cluster: ClusterConnection,
+  cluster: ClusterConnection | Viewer,
   object: ClusterObject | undefined,
   isEtcdClosed: boolean,
 ): Promise<ClusterState["volumeDestination"]> {
-  const { volumes, schedule, leader } = isEtcdClosed
-    ? { volumes: object?.status?.backup?.volumes, schedule: undefined, leader: undefined }
-    : await readBackupState(cluster);
+  const { volumes, schedule, leader } =
+    isEtcdClosed || "isViewer" in cluster
+      ? { volumes: object?.status?.backup?.volumes, schedule: undefined, leader: undefined }
+      : await readBackupState(cluster);
   if (volumes?.location === undefined) return undefined;
   const opensWithoutServers =
-    !deploymentOf(cluster).preparesForLoss ||
+    (!("isViewer" in cluster) && !deploymentOf(cluster).preparesForLoss) ||
     leader?.recoveryKey?.isExported === true ||
     (schedule !== undefined && cipherOf(schedule) !== undefined);
   return { location: volumes.location, nowMs: cluster.platform.clock.nowMs(), opensWithoutServers };
@@ -189,12 +213,6 @@ async function readFailover(list: List): Promise<Pick<ClusterState, "guards" | "
     fieldSelector: `metadata.name=${rosterName}`,
   });
   return { guards: leases.flatMap((lease) => guardRecordOf(lease) ?? []), roster: rosterOf(roster) };
-}
-
-/** Like `Promise.all`, for the fields of an object. */
-async function allOf<T extends object>(promises: { readonly [Key in keyof T]: Promise<T[Key]> }): Promise<T> {
-  const values = await Promise.all(Object.values(promises));
-  return Object.fromEntries(Object.keys(promises).map((key, index) => [key, values[index]])) as T;
 }
 
 /** They may name the Services that a workload needs. */
@@ -232,6 +250,16 @@ async function readServers(
     return { name, zone: host?.zone ?? "", isVoter, isUp: isClosed ? host?.state === "Ready" : role !== "unreachable" };
   });
   return { servers: states, distanceMs: longestDistanceMs(members), isEtcdClosed: isClosed };
+}
+
+async function probeServers(viewer: Viewer, client: KubeClient): ReturnType<typeof readServers> {
+  const hosts = (await readHosts(client)).filter(({ role, standby }) => role === "server" && standby !== true);
+  const members = await probeMembers(viewer, hosts);
+  const servers = hosts.map(({ name, zone = "", memberRole, state }) => {
+    const role = members.find((member) => member.name === name)?.role;
+    return { name, zone, isVoter: memberRole !== "learner", isUp: state === "Ready" && role !== "unreachable" };
+  });
+  return { servers, isEtcdClosed: true };
 }
 
 function opaqueSettingOf(settings: Settings): string | undefined {

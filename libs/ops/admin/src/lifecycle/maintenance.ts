@@ -1,5 +1,7 @@
 // `triarch host maintenance`: requests or ends a host's maintenance, and follows it. The leader decides and drains.
-import type { ClusterConnection } from "@triarch/cluster-api";
+import type { Lease, Node } from "@triarch/apimachinery";
+import { resourceRefs, type KubeClient } from "@triarch/client";
+import { ifExists, type ClusterConnection } from "@triarch/cluster-api";
 import { parseMaintenanceRequest, type DrainOptions, type HostMaintenance } from "@triarch/plans";
 import { durationText, OperationError, type Progress } from "@triarch/reporting";
 import { readHosts } from "../cluster/objects.ts";
@@ -60,7 +62,7 @@ export async function beginMaintenance(
   await drained.catch(explainInterruption(remedy));
 }
 
-/** Resolves when the host accepts pods again. */
+/** Resolves when the host is released and its node, if it has one, is ready. */
 export async function endMaintenance(
   cluster: ClusterConnection,
   name: string,
@@ -78,6 +80,33 @@ export async function endMaintenance(
       throw new OperationError("timeout", `the leader has not released ${name}`, { remedy: "see `triarch status`" });
     }),
   );
+  if ((await object.until((_, client) => unreadinessOf(cluster, client, name))) === "") return;
+  await progress.step(`Waiting for node ${name}`, (step) =>
+    object.until(async (_, client) => {
+      const cause = await unreadinessOf(cluster, client, name);
+      if (cause === "") return true;
+      step.detail(cause);
+      if (cluster.platform.clock.monotonicMs() < deadlineMs) return undefined;
+      throw new OperationError("timeout", `the maintenance has ended, but node ${name} is not ready: ${cause}`, {
+        remedy: `start triarch on ${name}, or run \`triarch doctor\` there`,
+      });
+    }),
+  );
+}
+
+/** @returns "" if the node is ready, or there is none */
+async function unreadinessOf({ platform }: ClusterConnection, client: KubeClient, name: string): Promise<string> {
+  const node = await ifExists(client.get<Node>(resourceRefs.nodes, { name }));
+  if (node === undefined) return "";
+  const { status, message } = node.status?.conditions?.find(({ type }) => type === "Ready") ?? {};
+  if (status !== "True") return message || "it has not reported";
+  // The condition outlasts a machine that was just turned off. The Host and the Lease show that sooner.
+  const state = (await readHosts(client)).find((host) => host.name === name)?.state ?? "Ready";
+  if (state !== "Ready") return `its host is ${state.toLowerCase()}`;
+  const lease = await ifExists(client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }));
+  const { renewTime = "", leaseDurationSeconds = 0 } = lease?.spec ?? {};
+  const isLate = platform.clock.nowMs() - Date.parse(renewTime) > leaseDurationSeconds * 1_000;
+  return isLate ? "its kubelet does not renew its Lease" : "";
 }
 
 async function requireHost(object: LifecycleObject, name: string): Promise<void> {

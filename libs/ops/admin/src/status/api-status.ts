@@ -10,6 +10,7 @@ import {
 } from "@triarch/apimachinery";
 import { parseUntrustedJson } from "@triarch/base";
 import { resourceRefs, type KubeClient } from "@triarch/client";
+import type { BackupStatus } from "@triarch/cluster-api";
 import {
   failoverCondition,
   guardRecordOf,
@@ -18,15 +19,17 @@ import {
   type GuardRecord,
 } from "@triarch/failover";
 import { lifecycleProgress, type LifecycleProgress, type RolloutStatus, type RotationProgress } from "@triarch/plans";
-import { messageOf } from "@triarch/reporting";
 import type { Platform, WithPlatform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import { droppedRotation } from "../cluster/rotation-turn.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
-import { awaitedMachineProblems, holdersOf } from "./awaited-machines.ts";
+import { allOf } from "../cluster/all-of.ts";
+import { readApplicationProblems } from "./application-problems.ts";
+import { holdersOf, type Holder } from "./awaited-machines.ts";
 import { readServedRelease, type ServedReleaseReport } from "./served-release.ts";
 import { fillingClaimsOf } from "./filling-claims.ts";
 import { readKeptMachines } from "./kept-machines.ts";
+import { PartialReads } from "./partial-reads.ts";
 import type { ClaimListing } from "./volume-coverage.ts";
 import { readVolumes } from "./volume-problems.ts";
 
@@ -65,8 +68,11 @@ export interface ApiStatus {
   /** Of the guards that run. */
   readonly guards?: readonly GuardRecord[];
   /** Absent on an agent. */
-  readonly holderProblems?: readonly StatusProblem[];
+  readonly holders?: readonly Holder[];
   readonly agents: readonly NamedHostStatus[];
+  /** The members, as the leader has last recorded them. Absent on an agent, and if the Hosts may not be read. */
+  readonly servers?: readonly NamedHostStatus[] | undefined;
+  readonly backup?: BackupStatus | undefined;
   /** Both are absent on an agent. */
   readonly standbys?: readonly NamedHostStatus[];
   readonly lifecycle?: LifecycleProgress;
@@ -79,51 +85,59 @@ export interface ApiStatus {
   /** Absent on an agent, and if the volumes cannot be read. */
   readonly claimListing?: ClaimListing | undefined;
   readonly release?: ServedReleaseReport | undefined;
+  /** Of add-ons, workloads and the certificates of Ingresses. Absent on an agent. */
+  readonly applicationProblems?: readonly StatusProblem[];
+  /** Of the parts that could not be read. */
+  readonly failures?: readonly StatusProblem[];
+  /** What the user may not read, and what exceeds a limit. */
+  readonly unknown?: readonly string[];
 }
 
+/** @throws if the nodes, the Hosts or the Cluster object cannot be read, unless that is forbidden */
 export async function readApiStatus(platform: Platform, client: KubeClient): Promise<ApiStatus> {
+  const reads = new PartialReads();
   const nodes = listNodes(client);
-  const [status, hosts, cluster, manifests, volumes, keptMachines, release] = await Promise.all([
-    readLeasesAndNodes(platform, client, nodes),
-    readHosts(client),
-    readClusterObject(client),
+  const reading = allOf({
+    status: reads.ifAllowed("the nodes and components", readLeasesAndNodes(platform, client, nodes)),
+    hosts: reads.ifAllowed("the hosts", readHosts(client)),
+    cluster: reads.ifAllowed("the settings and operations", readClusterObject(client)),
     // Secrets may be undecryptable, which must not hide the nodes.
-    readManifestReports(client).catch((error: unknown) => [
-      { server: "any server", problems: [`cannot read the reports: ${messageOf(error)}`] },
-    ]),
-    readVolumes(client, nodes).catch((error: unknown) => ({
-      listing: undefined,
-      problems: [
-        {
-          code: "readFailed" as const,
-          subject: "status" as const,
-          message: `cannot read the PersistentVolumes: ${messageOf(error)}`,
-        },
-      ],
-    })),
-    readKeptMachines(client).catch((error: unknown): StatusProblem[] => [
-      { code: "readFailed", subject: "status", message: `cannot read the NodePools: ${messageOf(error)}` },
-    ]),
-    readServedRelease(client),
-  ]);
-  const lifecycle = lifecycleProgress(cluster?.status?.operations);
-  const agents = hosts.filter(({ role }) => role === "agent");
+    manifests: reads.ifPossible("the reports on manifests", readManifestReports(client)),
+    volumes: reads.ifPossible("the PersistentVolumes", readVolumes(client, nodes)),
+    keptMachines: reads.ifPossible("the NodePools", readKeptMachines(client)),
+    release: readServedRelease(client),
+  });
+  const scene = reading.then(async ({ status, cluster, volumes }) => ({
+    nodes: status === undefined ? [] : await nodes,
+    readiness: status?.nodes,
+    lifecycle: lifecycleProgress(cluster?.status?.operations),
+    claims: volumes?.listing.claims,
+  }));
+  const [
+    { status, hosts, cluster, manifests = [], volumes, keptMachines = [], release },
+    { lifecycle },
+    applicationProblems,
+  ] = await Promise.all([reading, scene, readApplicationProblems(platform, client, { reads, scene })]);
   // The Host of a standby that does not respond no longer says that it is one.
-  const standbys = hosts
+  const standbys = (hosts ?? [])
     .filter(({ name, standby }) => standby ?? lifecycle.healing?.standbys.some((known) => known.name === name))
     .map((host) => ({ ...host, standby: true as const }));
-  const rollout = cluster?.status?.rollout;
   return {
-    ...status,
-    agents,
+    ...(status ?? { components: [], nodes: [] }),
+    agents: (hosts ?? []).filter(({ role }) => role === "agent"),
+    servers: hosts?.filter(({ name, role }) => role === "server" && !standbys.some((standby) => standby.name === name)),
+    backup: cluster?.status?.backup,
     standbys,
     lifecycle,
-    rollout,
+    rollout: cluster?.status?.rollout,
     droppedRotation: droppedRotation(cluster),
     manifests,
-    volumeProblems: [...volumes.problems, ...keptMachines],
-    claimListing: volumes.listing,
+    volumeProblems: [...(volumes?.problems ?? []), ...keptMachines],
+    applicationProblems,
+    claimListing: volumes?.listing,
     release,
+    failures: reads.failures.toSorted((left, right) => left.message.localeCompare(right.message)),
+    unknown: reads.unknown.toSorted(),
   };
 }
 
@@ -165,7 +179,7 @@ async function readLeasesAndNodes(
   platform: Platform,
   client: KubeClient,
   listing: Promise<readonly Node[]>,
-): Promise<Pick<ApiStatus, "components" | "nodes" | "guards" | "holderProblems">> {
+): Promise<Pick<ApiStatus, "components" | "nodes" | "guards" | "holders">> {
   const leasesIn = async (namespace: string) =>
     new Map(
       (await client.list<Lease>(resourceRefs.leases, { namespace })).items.map((lease) => [
@@ -190,9 +204,7 @@ async function readLeasesAndNodes(
     guards: [...leases.values()]
       .flatMap((lease) => guardRecordOf(lease) ?? [])
       .filter(({ run, verdict }) => run !== undefined && verdict === undefined),
-    holderProblems: awaitedMachineProblems(
-      holdersOf({ leases: leases.values(), nodes, nodeLeases }, platform.clock.nowMs()),
-    ),
+    holders: holdersOf({ leases: leases.values(), nodes, nodeLeases }, platform.clock.nowMs()),
   };
 }
 

@@ -4,6 +4,7 @@ import { resourceRefs, type KubeClient } from "@triarch/client";
 import { holderRecordOf, isOfNode, listedNames, podKeyOf, type HolderRecord } from "@triarch/failover";
 import type { Platform } from "@triarch/platform";
 import type { StatusProblem } from "../cluster/problem.ts";
+import { removalCommand } from "../cluster/removal.ts";
 
 export interface Holder {
   readonly record: HolderRecord;
@@ -50,7 +51,10 @@ export function holdersOf({ leases, nodes, nodeLeases }: Objects, nowMs: number)
 }
 
 /** The pods that a silent node with a Node holds are in that Node's condition. */
-export function awaitedMachineProblems(holders: readonly Holder[]): readonly StatusProblem[] {
+export function awaitedMachineProblems(
+  holders: readonly Holder[],
+  servers: ReadonlySet<string>,
+): readonly StatusProblem[] {
   return holders.flatMap(({ record: { node, pods, unknown }, hasNode, isResponding }): StatusProblem[] => {
     const subject = `machine/${node}` as const;
     const statement = `make sure that the machine is off, then run \`triarch host confirm-off ${node}\``;
@@ -58,7 +62,8 @@ export function awaitedMachineProblems(holders: readonly Holder[]): readonly Sta
       const message = `${node} has not reported its pods since the cluster was restored, so no pod of a StatefulSet or with a single-writer claim starts`;
       const pending = "wait until it has stopped the pods that the restore has undone, and upgrade it if it runs 0.6";
       if (isResponding) return [{ code: "machineAwaited", subject, message, remedy: pending }];
-      const lost = unknown.mayBeLost && hasNode ? `\`kubectl delete node ${node}\` if it is gone for good` : statement;
+      const lost =
+        unknown.mayBeLost && hasNode ? `\`${removalCommand(node, servers)}\` if it is gone for good` : statement;
       return [
         {
           code: "machineAwaited",

@@ -25,11 +25,12 @@ import type { Platform, WithPlatform } from "@triarch/platform";
 import { SupervisorClient, type ProcessStatus } from "@triarch/supervisor";
 import type { NamedHostStatus } from "../cluster/objects.ts";
 import { readMachineReports } from "../cluster/reports.ts";
+import { openReadable, type Viewer } from "../cluster/viewer.ts";
 import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
 import { problemLine, type StatusProblem } from "../cluster/problem.ts";
 import type { MachineFacts, StatusFacts } from "./facts.ts";
 import { hostsOf } from "./host-problems.ts";
-import { queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
+import { confirmLeaderless, queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
 import { failoverWarnings } from "./failover-warnings.ts";
 import { networkWarnings } from "./network-warnings.ts";
 import { imageWarnings } from "./image-warnings.ts";
@@ -40,12 +41,14 @@ import { longestDistanceMs, roundTripsOf, timingWarnings, type RoundTrip } from 
 import { runbookSections } from "./runbook.ts";
 import { standbyHints } from "./standby-problems.ts";
 import { keyText, scheduleReportOf, type ScheduleReport } from "../backup-state/snapshots.ts";
+import { readViewerFacts } from "./viewer-facts.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
 import { volumeCoverageOf, volumeLines, type VolumeCoverage } from "./volume-coverage.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
 export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
+  /** Both are empty for a user who has only the API. */
   readonly clusterId: string;
   readonly runtime: string;
   /** There is one cluster and it has a leader. On an agent: its node is ready. */
@@ -69,19 +72,21 @@ export interface ClusterStatus extends Pick<ApiStatus, "components" | "nodes"> {
   readonly problemDetails: readonly (StatusProblem & { readonly runbook: string })[];
   /** What may be wrong, with the remedy. Absent if nothing is. */
   readonly warnings?: readonly string[];
+  /** What was not checked, because the user may not read it or it exceeds a limit. Absent if everything was. */
+  readonly unknown?: readonly string[];
 }
 
 /** A remote connection is kept this long, because each one costs a server a signature and a log line. */
 const reconnectAfterMs = 60_000;
 
-/** @returns a function that reads the current status. An agent's has only its processes and its own node. */
+/** @returns a function that reads the current status. An agent's has only its processes and its own node, and a viewer's what RBAC allows. */
 export function statusReader(target: ClusterTarget, { platform }: WithPlatform): () => Promise<ClusterStatus> {
-  let remote: { readonly cluster: ClusterConnection; readonly atMs: number } | undefined;
+  let remote: { readonly cluster: ClusterConnection | Viewer; readonly atMs: number } | undefined;
   return async () => {
     if (target.kubeconfig !== undefined) {
       if (remote === undefined || platform.clock.monotonicMs() - remote.atMs > reconnectAfterMs)
-        remote = { cluster: await openCluster(target, { platform }), atMs: platform.clock.monotonicMs() };
-      return clusterStatus(remote.cluster);
+        remote = { cluster: await openReadable(target, { platform }), atMs: platform.clock.monotonicMs() };
+      return "isViewer" in remote.cluster ? viewerStatus(remote.cluster) : clusterStatus(remote.cluster);
     }
     const directory = await requireDataDirectory(target.dataDir, ["local", "server", "agent"], { platform });
     return directory.kind === "agent"
@@ -99,13 +104,18 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
     const server = servers.find(({ name }) => name === member);
     return machine?.processes.find(({ name }) => name === server?.process)?.pid;
   };
-  const [members, reports, virtualIp] = await Promise.all([
-    queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, pidOf),
+  const query = (timeoutMs: number) =>
+    queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, { pidOf, timeoutMs });
+  const [queried, reports, virtualIp] = await Promise.all([
+    query(responseTimeoutMs),
     deploymentOf(cluster).readReports(),
     readVirtualIp(cluster),
   ]);
+  const isReported = machine === undefined && reports.some((report) => report.hasQuorum);
+  const isEtcdClosed = isReported && queried.every(({ role }) => role === "unreachable");
+  const members = isEtcdClosed ? queried : await confirmLeaderless(queried, query);
   const leader = members.find(({ role }) => role === "leader");
-  const hasQuorum = leader !== undefined || (machine === undefined && reports.some((report) => report.hasQuorum));
+  const hasQuorum = leader !== undefined || isReported;
   const failedReads: string[] = [];
   // A read needs a new connection and a quorum, and a packet may be lost on the way to each.
   const timeoutMs = responseTimeoutMs + 2 * lossAllowanceMs(longestDistanceMs(members));
@@ -144,6 +154,22 @@ export function describeVolumes(
   return volumes === undefined ? [] : volumeLines(volumes, key, nowMs);
 }
 
+async function viewerStatus(viewer: Viewer): Promise<ClusterStatus> {
+  const { api, members, ...found } = await readViewerFacts(viewer);
+  const volumes = api?.backup?.volumes;
+  const facts = {
+    reports: [],
+    nowMs: viewer.platform.clock.nowMs(),
+    machine: undefined,
+    members,
+    api,
+    backups: api?.backup && { schedule: undefined, last: undefined, ...(volumes && { volumes }) },
+    viewer: found,
+    failedReads: [],
+  };
+  return summarize({ clusterId: "", runtime: "" }, facts, { isServing: api !== undefined, snapshots: undefined });
+}
+
 async function agentStatus(platform: Platform, directory: DirectoryOf<"agent">): Promise<ClusterStatus> {
   const { spec, paths } = directory;
   const failedReads: string[] = [];
@@ -179,13 +205,14 @@ function summarize(
 ): ClusterStatus {
   const problems = clusterProblems(facts);
   const { nodes = [], guards = [] } = facts.api ?? {};
+  const unknown = [...(facts.api?.unknown ?? []), ...(facts.viewer?.unknown ?? [])];
   const voters = facts.members.filter(({ role }) => role !== "learner").map(({ name }) => name);
   const criticalServers = toleratedFailures(facts) === 0 ? voters : [];
   const listing = facts.api?.claimListing;
   const volumes =
     listing &&
-    snapshots &&
-    volumeCoverageOf(listing, snapshots.volumes, { nowMs: facts.nowMs, isHollow: runtime === "hollow" });
+    facts.backups &&
+    volumeCoverageOf(listing, facts.backups.volumes, { nowMs: facts.nowMs, isHollow: runtime === "hollow" });
   const warnings = [
     ...(volumes?.warnings ?? []).map(({ message, remedy }) => `${message}; ${remedy}`),
     ...standbyHints(listing, facts.api?.rollout?.settled["volume-standby"], facts.nowMs),
@@ -218,6 +245,7 @@ function summarize(
     problems: problems.map(problemLine),
     problemDetails: problems.map((problem) => ({ ...problem, runbook: runbookSections[problem.code] })),
     ...(warnings.length > 0 && { warnings }),
+    ...(unknown.length > 0 && { unknown }),
   };
 }
 

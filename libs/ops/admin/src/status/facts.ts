@@ -4,6 +4,7 @@ import type { ProcessStatus } from "@triarch/supervisor";
 import type { ApiStatus } from "./api-status.ts";
 import type { MemberStatus } from "./members.ts";
 import type { ScheduleReport } from "../backup-state/snapshots.ts";
+import type { ViewerFacts } from "./viewer-facts.ts";
 import type { VirtualIpStatus } from "./virtual-ip.ts";
 
 /** Everything that `status` has observed. */
@@ -27,11 +28,16 @@ export interface StatusFacts {
         | "manifests"
         | "volumeProblems"
         | "claimListing"
-        | "holderProblems"
+        | "servers"
+        | "holders"
+        | "applicationProblems"
+        | "failures"
       >
     | undefined;
   readonly backups: ScheduleReport | undefined;
   readonly virtualIp?: VirtualIpStatus | undefined;
+  /** Present for a user who has only the API: what stands in for the reports and the backup records. */
+  readonly viewer?: Pick<ViewerFacts, "problems" | "unknown">;
   /** Reads that failed although there was a leader. */
   readonly failedReads: readonly string[];
 }

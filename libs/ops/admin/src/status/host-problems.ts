@@ -51,9 +51,17 @@ export function keyProblems({ reports, api }: StatusFacts): readonly StatusProbl
 }
 
 /** Each host once. Its direct report is more recent than its Host object. */
-export function hostsOf({ reports, api }: Pick<StatusFacts, "reports" | "api">): readonly NamedHostStatus[] {
+export function hostsOf({
+  reports,
+  api,
+  viewer,
+}: Pick<StatusFacts, "reports" | "api" | "viewer">): readonly NamedHostStatus[] {
   const direct = reports.map((report) => ({ name: report.name, ...hostStatusOf(report) }));
-  const stored = [...(api?.standbys ?? []), ...(api?.agents ?? [])];
+  const stored = [
+    ...(viewer === undefined ? [] : (api?.servers ?? [])),
+    ...(api?.standbys ?? []),
+    ...(api?.agents ?? []),
+  ];
   return [...direct, ...stored.filter((host) => !direct.some(({ name }) => name === host.name))];
 }
 

@@ -30,16 +30,35 @@ export interface MemberStatus {
   readonly roundTripsMs?: Readonly<Record<string, number>> | null | undefined;
 }
 
+interface QueryOptions {
+  readonly pidOf?: (name: string) => number | undefined;
+  readonly timeoutMs?: number;
+}
+
+/** The first finds the successor of a leader that hangs, and the second a leader that is only slow. */
+const confirmationTimeoutsMs = [responseTimeoutMs, 2 * responseTimeoutMs];
+
+/** One slow response is not a lost quorum, so members without a leader are queried again, for at most 6 s. */
+export async function confirmLeaderless(
+  first: readonly MemberStatus[],
+  query: (timeoutMs: number) => Promise<readonly MemberStatus[]>,
+): Promise<readonly MemberStatus[]> {
+  let members = first;
+  for (const timeoutMs of confirmationTimeoutsMs)
+    if (!members.some(({ role }) => role === "leader")) members = await query(timeoutMs);
+  return members;
+}
+
 /** Queries every server in parallel. */
 export async function queryMembers(
   platform: Platform,
   servers: readonly ServerEndpoint[],
   tls: ClientTls,
-  pidOf: (name: string) => number | undefined = () => undefined,
+  { pidOf = () => undefined, timeoutMs = responseTimeoutMs }: QueryOptions = {},
 ): Promise<readonly MemberStatus[]> {
   const responses = await Promise.all(
     servers.map(async (server) => {
-      const client = connectEtcd({ url: server.etcdUrl, tls, timeoutMs: responseTimeoutMs }, { platform });
+      const client = connectEtcd({ url: server.etcdUrl, tls, timeoutMs }, { platform });
       const [status, peers] = await Promise.all([client.status().catch(messageOf), queryRoundTrips(client)]);
       await client.close();
       return { server, status, peers };
@@ -110,6 +129,7 @@ export function memberProblems(
   members: readonly Pick<MemberStatus, "name" | "role" | "errors">[],
 ): readonly StatusProblem[] {
   const problem = (subject: ProblemSubject, message: string): StatusProblem => ({ code: "member", subject, message });
+  const hasLeader = members.some(({ role }) => role === "leader");
   const lines = members.flatMap(({ name, role, errors }) =>
     errors
       .filter((error) => !isSpaceAlarm(error))
@@ -118,7 +138,10 @@ export function memberProblems(
         const subject = `machine/${name}` as const;
         if (diskFull !== undefined)
           return problem(subject, `${name}: ${diskFull}; it recovers by itself when space is freed`);
-        return problem(subject, role === "unreachable" ? `${name} is unreachable: ${error}` : `${name}: ${error}`);
+        if (role !== "unreachable") return problem(subject, `${name}: ${error}`);
+        const remedy = `start it, or run \`triarch member remove ${name}\` if it is gone for good`;
+        // No member can be removed without a quorum.
+        return { ...problem(subject, `${name} is unreachable: ${error}`), ...(hasLeader && { remedy }) };
       }),
   );
   if (members.some(({ errors }) => errors.some(isSpaceAlarm))) lines.push(problem("store", spaceProblem));
@@ -126,7 +149,7 @@ export function memberProblems(
   const down = voters.filter(({ role }) => role === "unreachable").map(({ name }) => name);
   const needed = Math.floor(voters.length / 2) + 1;
   const reachable = voters.length - down.length;
-  if (members.some(({ role }) => role === "leader")) return lines;
+  if (hasLeader) return lines;
   if (reachable >= needed)
     return [
       problem("quorum", "no leader: an election is in progress, or the members cannot reach each other's peer ports"),

@@ -2,6 +2,8 @@
 import { failuresTolerated } from "@triarch/plans";
 import { isRollingOut } from "../cluster/objects.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
+import { removalCommand } from "../cluster/removal.ts";
+import { awaitedMachineProblems } from "./awaited-machines.ts";
 import { copyProblems } from "./copy-problems.ts";
 import type { StatusFacts } from "./facts.ts";
 import { failoverProblems } from "./failover-problems.ts";
@@ -13,6 +15,7 @@ import {
   splitProblems,
   unregisteredProblems,
 } from "./host-problems.ts";
+import { fullVolumeProblems } from "./full-volumes.ts";
 import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
@@ -26,28 +29,36 @@ import { fillingProblems } from "./filling-claims.ts";
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
   const remedy = "try again; if it persists, see the API server's log";
   const absent = absentMachines(facts);
+  const servers = new Set(
+    [...facts.members, ...hostsOf(facts).filter(({ role }) => role === "server")].map(({ name }) => name),
+  );
+  const claims = facts.api?.claimListing?.claims ?? [];
   return attributeToQuorum([
     ...machineProblems(facts),
     ...splitProblems(facts),
     ...storeProblems(facts),
+    ...(facts.viewer?.problems ?? []),
     ...virtualIpProblems(facts.virtualIp, facts.api !== undefined),
     ...facts.failedReads.map((message): StatusProblem => ({ code: "readFailed", subject: "status", message, remedy })),
+    ...(facts.api?.failures ?? []),
     ...skewProblems(facts),
     ...keyProblems(facts),
     ...hostsOf(facts).flatMap(hostProblems),
     ...unregisteredProblems(facts),
-    ...nodeProblems(facts),
+    ...nodeProblems(facts, servers),
     ...failoverProblems(facts.api?.nodes ?? [], absent),
     ...fillingProblems(facts.api?.nodes ?? []),
-    ...(facts.api?.holderProblems ?? []),
+    ...awaitedMachineProblems(facts.api?.holders ?? [], servers),
     ...(facts.api?.volumeProblems ?? []),
+    ...fullVolumeProblems(claims),
+    ...(facts.api?.applicationProblems ?? []),
     ...standbyProblems(facts.api?.claimListing, facts.nowMs, absent),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),
     ...backupProblems(facts),
-    ...copyProblems(facts.api?.claimListing?.claims ?? [], facts.backups?.volumes?.location, facts.nowMs),
+    ...copyProblems(claims, facts.backups?.volumes?.location, facts.nowMs),
   ]);
 }
 
@@ -59,7 +70,10 @@ export function toleratedFailures({ members, reports }: StatusFacts): number | n
   const voters = members.filter(({ name, role }) =>
     role === "unreachable" ? !learners.includes(name) : role !== "learner",
   );
-  return failuresTolerated(voters.length, voters.filter(({ storeId }) => storeId === leader.storeId).length);
+  return failuresTolerated(
+    voters.length,
+    voters.filter(({ role, storeId }) => role !== "unreachable" && storeId === leader.storeId).length,
+  );
 }
 
 function machineProblems({ machine }: StatusFacts): readonly StatusProblem[] {
@@ -96,7 +110,7 @@ function machineProblems({ machine }: StatusFacts): readonly StatusProblem[] {
   return problems;
 }
 
-function storeProblems({ machine, members, reports }: StatusFacts): readonly StatusProblem[] {
+function storeProblems({ machine, members, reports, viewer }: StatusFacts): readonly StatusProblem[] {
   const isStopped = machine?.command === "up" && machine.processes.length === 0;
   if (members.length === 0 || isStopped) return [];
   const isSilent = members.every(({ role }) => role === "unreachable");
@@ -111,17 +125,18 @@ function storeProblems({ machine, members, reports }: StatusFacts): readonly Sta
       },
     ];
   }
-  return memberProblems(members);
+  // A viewer has members only if the API has just served, and the Hosts name a new leader a little later.
+  return memberProblems(members).filter(({ subject }) => viewer === undefined || subject !== "quorum");
 }
 
-function nodeProblems({ api }: StatusFacts): readonly StatusProblem[] {
+function nodeProblems({ api }: StatusFacts, servers: ReadonlySet<string>): readonly StatusProblem[] {
   return (api?.nodes ?? [])
     .filter(({ ready }) => !ready)
     .map(({ name, networkProblem, runtime }): StatusProblem => {
       const [code, subject] = ["nodeNotReady", `machine/${name}`] as const;
       if (networkProblem !== undefined)
         return { code, subject, message: `node ${name} is not ready: ${networkProblem}` };
-      const deletion = `\`kubectl delete node ${name}\` if it is gone for good`;
+      const deletion = `\`${removalCommand(name, servers)}\` if it is gone for good`;
       if (runtime !== "")
         return {
           code,

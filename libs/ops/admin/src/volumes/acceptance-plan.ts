@@ -15,6 +15,7 @@ import {
   type PersistentVolume,
 } from "@triarch/apimachinery";
 import { OperationError } from "@triarch/reporting";
+import { eitherRemovalText } from "../cluster/removal.ts";
 
 export interface AcceptanceFacts {
   readonly volume: PersistentVolume;
@@ -47,7 +48,7 @@ export function planAcceptance(facts: AcceptanceFacts): AcceptancePlan {
 function nothingMissing(volume: PersistentVolume, node: Node): OperationError {
   const name = localPathNode(volume);
   if (!isReady(node)) {
-    const remedy = `bring it back, or run \`kubectl delete node ${name}\` if it is gone for good, and then \`${acceptEmptyCommand(volume, "node")}\``;
+    const remedy = `bring it back, or run ${eitherRemovalText(name ?? "")} if it is gone for good, and then \`${acceptEmptyCommand(volume, "node")}\``;
     return new OperationError("rejected", `node ${name} is not ready, and may still have the claim's data`, { remedy });
   }
   return new OperationError(

@@ -13,11 +13,13 @@ import {
   restoreOutcomeOf,
   savedRecordOf,
   volumeCapacity,
+  volumeFillOf,
   volumeReportOf,
   type Node,
   type PersistentVolume,
   type RestoreProgress,
   type SavedRecord,
+  type VolumeFill,
   type VolumeReport,
 } from "@triarch/apimachinery";
 import { handoverText, nodesByName, type NodesByName } from "@triarch/plans";
@@ -46,6 +48,8 @@ export interface LocalClaim extends CommonFacts {
   readonly nodeState: NodeState;
   readonly missing: "directory" | "node" | undefined;
   readonly usedBytes: number | undefined;
+  /** Absent unless it has nearly reached its enforced size. */
+  readonly fill?: VolumeFill | undefined;
   readonly isSizeLimited: boolean;
   /** Undefined if the claim has opted out. */
   readonly intervalMs: number | undefined;
@@ -110,6 +114,7 @@ function factsOf(volume: PersistentVolume, nodes: NodesByName): ClaimFacts {
     nodeState: nodeStateOf(node),
     missing: missingPartOf(volume, node),
     usedBytes: report?.usedBytes,
+    fill: volumeFillOf(node, volume),
     isSizeLimited: isSizeLimited(volume),
     intervalMs: intervalMs === Infinity ? undefined : intervalMs,
     point: atMs === undefined ? undefined : { atMs, currentAtMs: Math.max(atMs, report?.pointCurrentAtMs ?? 0) },

@@ -8,6 +8,7 @@ import {
 } from "@triarch/apimachinery";
 import { chooseCopy, copyText, copyTimeText, type ClaimCopies, type VolumeCopy } from "@triarch/recovery";
 import { OperationError } from "@triarch/reporting";
+import { eitherRemovalText } from "../cluster/removal.ts";
 import { nodeStateOf } from "./claim-facts.ts";
 import { nodeObstacle } from "./node-calls.ts";
 
@@ -56,7 +57,7 @@ export function newNodeFor({ volume, nodes, wanted, source, path }: InPlaceFacts
   const own = nodes.find(({ metadata }) => metadata?.name === ownName);
   const [state, missing] = [nodeStateOf(own), missingPartOf(volume, own)];
   if (state === "down" && missing === undefined) {
-    const remedy = `bring it back, or run \`kubectl delete node ${ownName}\` if it is gone for good; --to-claim and --to-dir work without it`;
+    const remedy = `bring it back, or run ${eitherRemovalText(ownName)} if it is gone for good; --to-claim and --to-dir work without it`;
     throw new OperationError("unavailable", `node ${ownName} is not ready, and may still have the files`, { remedy });
   }
   if (missing !== undefined && path !== undefined) {

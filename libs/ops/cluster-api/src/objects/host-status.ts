@@ -10,6 +10,8 @@ export interface HostObject {
 export interface HostStatus {
   readonly role: HostRole;
   readonly address: string;
+  /** Of a server. */
+  readonly apiUrl?: string;
   readonly zone?: string;
   readonly version?: string;
   /** What it would run after a restart. Absent if it cannot restart itself. */
@@ -37,6 +39,7 @@ export function hostStatusOf(report: HostReport): HostStatus {
   return {
     role,
     address,
+    ...(role === "server" && report.endpoint !== undefined && { apiUrl: report.endpoint.apiUrl }),
     zone,
     version: report.version,
     ...(report.installedVersion !== undefined && { installedVersion: report.installedVersion }),

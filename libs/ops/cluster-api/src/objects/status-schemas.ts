@@ -120,6 +120,7 @@ export function clusterStatusSchema(settings: object): object {
 export const hostStatusSchema = fields<HostStatus>({
   role: oneOf("server", "agent"),
   address: text,
+  apiUrl: text,
   zone: text,
   version: text,
   installedVersion: text,

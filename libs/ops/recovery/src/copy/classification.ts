@@ -33,6 +33,7 @@ export const fieldsInCopy: KindDecisions = {
     status: {
       role: "omitted",
       address: "omitted",
+      apiUrl: "omitted",
       zone: "omitted",
       version: "omitted",
       installedVersion: "omitted",
