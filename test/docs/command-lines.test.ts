@@ -46,3 +46,15 @@ t.test("the manual uses only commands and flags that exist", async (t) => {
   );
   t.same(found, []);
 });
+
+t.test("the remedies of status use only commands and flags that exist", async (t) => {
+  const commands = globSync("libs/ops/admin/src/{status,backup-state,cluster}/*.ts", { cwd: top }).flatMap((file) => {
+    const source = readFileSync(join(top, file), "utf8").replace(/\$\{[^}]*\}/g, "<VALUE");
+    return [...source.matchAll(/`(triarch (?!is not running)[^`\\\n]+)\\?`/g)].map(([, command = ""]) => command);
+  });
+  t.ok(commands.length > 50, `${commands.length} commands`);
+  t.same(
+    commands.filter((command) => mistakes(command).length > 0),
+    [],
+  );
+});

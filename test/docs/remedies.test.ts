@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { parse } from "yaml";
+import { removalCommand } from "../../libs/ops/admin/src/cluster/removal.ts";
 import { runbookSections } from "../../libs/ops/admin/src/status/runbook.ts";
 
 interface AlertRule {
@@ -34,6 +35,16 @@ t.test("a missing page, heading or annotation is found", async (t) => {
 
 t.test("every problem of status has its section", async (t) => {
   for (const [code, section] of Object.entries(runbookSections)) t.ok(sectionExists(section), `${code}: ${section}`);
+});
+
+t.test("the section of a lost host has the command that status advises", async (t) => {
+  const page = readFileSync(join(top, "docs/guides/troubleshooting.md"), "utf8");
+  const textOf = (section: string) =>
+    page.split(/^## /m).find((text) => section.endsWith(`#${anchorOf(text.split("\n", 1).join())}`));
+  const [ofServer, ofAgent] = [removalCommand("NAME", new Set(["NAME"])), removalCommand("NAME", new Set())];
+  for (const code of ["member", "standbyDown", "nodeNotReady"] as const)
+    t.match(textOf(runbookSections[code]), ofServer, code);
+  t.match(textOf(runbookSections.nodeNotReady), ofAgent);
 });
 
 t.test("every alert has its section", async (t) => {

@@ -68,6 +68,19 @@ t.test("the guide's user can deploy, and cannot reach a host", options, async (t
   t.match(await create(pod({})), "pod/x created");
   t.match(await create(service({})), "service/x created");
   for (const [name, [manifest, reason]] of Object.entries(rejected)) t.match(await create(manifest), reason, name);
+  const { exitCode: checked, stdout } = await s1.try(
+    "status",
+    "--check",
+    "-o",
+    "json",
+    "--kubeconfig",
+    "alice.kubeconfig",
+  );
+  t.equal(checked, 4, "what she may not read is not healthy");
+  t.has(JSON.parse(stdout), { available: true, members: [], nodes: [] });
+  t.match(stdout, /"the nodes and components".*"whether each server responds"/s);
+  const forecast = await s1.try("forecast", "--kubeconfig", "alice.kubeconfig");
+  t.match(forecast, { exitCode: 1, stderr: /the forecast is unknown.*system:triarch:status-reader/s });
   const unlabel = await asAlice("label", "namespace", "dev", "pod-security.kubernetes.io/enforce-");
   t.match(unlabel.stderr, /cannot patch/, "the level cannot be lifted");
 });

@@ -147,6 +147,16 @@ t.test("a pod with local data is named for status, unless it is fenced in place"
   t.match(fenceAnnotationProblem(annotated("in-place"), { hasGuard: false }), /without the setting/);
 });
 
+t.test("the pod of a finished Job is no longer named", async (t) => {
+  const { fence, local } = fenceOf(t);
+  const job = podOf("dump", "Job", { volumes: [{ name: "v", hostPath: { path: "/data" } }] });
+  fence.follow([job], () => true);
+  fence.obstacleTo(job);
+  t.same(local(), ["dump"]);
+  fence.follow([{ ...job, status: { phase: "Succeeded" } }], () => true);
+  t.same(local(), []);
+});
+
 t.test("a pod that the guard has killed is a disruption until it runs again, and gets an event", async (t) => {
   const { fence, permit } = fenceOf(t);
   const reported = Promise.withResolvers<void>();

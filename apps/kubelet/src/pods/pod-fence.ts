@@ -132,7 +132,11 @@ export class PodFence {
   /** @param pods all that the API has for this node. @param isKnown false for one that went while no kubelet ran */
   follow(pods: Iterable<Pod>, isKnown: (uid: string) => boolean): void {
     for (const uid of this.#choices.keys()) if (!isKnown(uid)) this.forget(uid);
-    if (this.#isComplete) return;
+    if (this.#isComplete) {
+      // A pod that has finished starts no container, so `obstacleTo` does not see its last version.
+      for (const pod of pods) if (this.#local.has(uidOf(pod))) this.#noteLocal(pod);
+      return void this.#save();
+    }
     for (const pod of pods) {
       const choice = this.#choose(pod);
       if (choice === undefined) return;

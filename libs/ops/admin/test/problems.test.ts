@@ -8,7 +8,7 @@ import {
 } from "@triarch/plans";
 import { problemLine } from "../src/cluster/problem.ts";
 import type { StatusFacts } from "../src/status/facts.ts";
-import type { MemberStatus } from "../src/status/members.ts";
+import { confirmLeaderless, type MemberStatus } from "../src/status/members.ts";
 import { networkWarnings } from "../src/status/network-warnings.ts";
 import { pressureWarnings } from "../src/status/pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
@@ -156,7 +156,15 @@ const cases: Record<string, readonly [Partial<StatusFacts>, ...RegExp[]]> = {
   ],
   "a node that is not ready": [
     { api: { ...api, nodes: [{ ...node, runtime: "docker://28" }] } },
-    /^nodeNotReady node a1 is not ready; run `triarch doctor`/,
+    /^nodeNotReady node a1 is not ready; run `triarch doctor`.*`kubectl delete node a1`/,
+  ],
+  "a server that is lost": [
+    {
+      members: members("leader", "follower", "unreachable"),
+      api: { ...api, nodes: [{ ...node, name: "s3", runtime: "docker://28" }] },
+    },
+    /^member s3 is unreachable: down; start it, or run `triarch member remove s3` if it is gone for good$/,
+    /^nodeNotReady .* or `triarch member remove s3` if it is gone for good$/,
   ],
   "a moved node without a host": [
     { api: { ...api, nodes: [{ ...node, runtime: "" }] } },
@@ -232,6 +240,19 @@ t.test("the symptoms of a lost quorum, and of a dead bucket, have one subject ea
     "quorum",
   ]);
   t.strictSame(subjectsOf(backup(3 * hourMs, { error: "connection refused" })), ["backups"]);
+});
+
+t.test("members without a leader are queried again, with more patience", async (t) => {
+  const timeoutsUntil = async (leadsAfter: number): Promise<readonly number[]> => {
+    const timeoutsMs: number[] = [];
+    const found = () => members(timeoutsMs.length >= leadsAfter ? "leader" : "unreachable") as readonly MemberStatus[];
+    const [last] = await confirmLeaderless(found(), async (timeoutMs) => (timeoutsMs.push(timeoutMs), found()));
+    t.equal(last?.role, leadsAfter === Infinity ? "unreachable" : "leader");
+    return timeoutsMs;
+  };
+  t.strictSame(await timeoutsUntil(0), []);
+  t.strictSame(await timeoutsUntil(1), [2_000]);
+  t.strictSame(await timeoutsUntil(Infinity), [2_000, 4_000]);
 });
 
 t.test("tolerated failures", async (t) => {

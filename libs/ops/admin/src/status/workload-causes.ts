@@ -70,7 +70,7 @@ function placementCause(pod: Pod, { machines }: Obstacles): Cause | undefined {
   const [absent] = [...machines].filter(([, state]) => state !== "cordoned");
   if (absent === undefined || status !== "False" || !/were unschedulable|untolerated taint/.test(message))
     return undefined;
-  return machineCause(...absent, "its pod fits on no node except perhaps");
+  return machineCause(...absent, "its pod fits on no other node than");
 }
 
 function machineCause(name: string, state: MachineState, relation: string): Cause {
