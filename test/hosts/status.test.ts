@@ -153,7 +153,8 @@ t.test("status is true, and its remedies work", options, async (t) => {
 
   await t.test("a maintenance ends when the node is ready", async (t) => {
     await healthy(s1, 3);
-    await s1.triarch("host", "maintenance", "s3", "on", "--accept-downtime");
+    const begun = await s1.try("host", "maintenance", "s3", "on", "--accept-downtime");
+    t.match(begun, { exitCode: 0, stderr: "s3 keeps the files of default/data-ledger-0" });
     const problem = await problemOn(s1, "workloadDown");
     await s3.stop();
     const early = await s1.try("host", "maintenance", "s3", "off", "--timeout", "8s");

@@ -26,7 +26,7 @@ const refreshesPerForecast = 60;
 /** 2 is for invalid usage. */
 const exitCodes = { healthy: 0, notServing: 1, problems: 3, incomplete: 4 };
 
-export function exitCodeOf(
+function exitCodeOf(
   status: Pick<ClusterStatus, "available" | "problems" | "unknown">,
   { check }: Pick<StatusOptions, "check">,
 ): number {

@@ -63,7 +63,12 @@ async function viewerOf(kubeconfig: string, { platform }: WithPlatform): Promise
   return {
     isViewer: true,
     platform,
-    connect: async (userAgent, timeoutMs = 10_000) => clientOf(access.servers, userAgent, timeoutMs),
+    // A server that hangs would take each request's whole timeout, and pass for a lost quorum.
+    async connect(userAgent, timeoutMs = 10_000) {
+      const statusCodes = await Promise.all(access.servers.map((url) => probe("/readyz", url).catch(() => undefined)));
+      const ready = access.servers.filter((_, index) => statusCodes[index] === 200);
+      return clientOf(ready.length > 0 ? ready : access.servers, userAgent, timeoutMs);
+    },
     statusCodeOf: (path, apiUrl) =>
       Promise.any((apiUrl === undefined ? access.servers : [apiUrl]).map((url) => probe(path, url))).catch(
         () => undefined,

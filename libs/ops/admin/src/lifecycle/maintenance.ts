@@ -5,6 +5,8 @@ import { ifExists, type ClusterConnection } from "@triarch/cluster-api";
 import { parseMaintenanceRequest, type DrainOptions, type HostMaintenance } from "@triarch/plans";
 import { durationText, OperationError, type Progress } from "@triarch/reporting";
 import { readHosts } from "../cluster/objects.ts";
+import { namesText } from "../status/volume-coverage.ts";
+import { readClaimFacts } from "../volumes/read-claims.ts";
 import { BlockedWatch } from "./blocked-watch.ts";
 import { explainInterruption, LifecycleObject, type LifecycleState } from "./lifecycle-object.ts";
 
@@ -60,6 +62,12 @@ export async function beginMaintenance(
     });
   });
   await drained.catch(explainInterruption(remedy));
+  const claims = await object.until((_, client) => readClaimFacts(client));
+  const staying = claims.filter((facts) => facts.kind !== "foreign" && facts.node === name).map(({ claim }) => claim);
+  if (staying.length > 0)
+    progress.note(
+      `${name} keeps the files of ${namesText(staying)}, so a pod that needs them is down until the maintenance ends`,
+    );
 }
 
 /** Resolves when the host is released and its node, if it has one, is ready. */

@@ -11,7 +11,7 @@ import { causeOf, type Cause, type Obstacles } from "./workload-causes.ts";
 type Reader = Pick<KubeClient, "list" | "get">;
 type WorkloadId = ReturnType<typeof workloadOf>;
 
-export const workloadLimits = { podsPerListMax: 500, lostNodesMax: 10, workloadsMax: 100 };
+const workloadLimits = { podsPerListMax: 500, lostNodesMax: 10, workloadsMax: 100 };
 /** The kinds whose status counts ready pods. A pod of any other controller stands for itself. */
 const ownerRefs: ReadonlyMap<string, ResourceRef> = new Map([
   ["Deployment", resourceRefs.deployments],
