@@ -65,3 +65,4 @@ export { promoteVolumes } from "./volumes/promote-volumes.ts";
 export { discardSetAside } from "./volumes/set-aside.ts";
 export { expectFailures, hasNotifier, testNotifications } from "./notify/calls.ts";
 export { runNotifier, type NotifierOptions } from "./notifier/run-notifier.ts";
+export { openReadable } from "./cluster/viewer.ts";
