@@ -48,7 +48,7 @@ export function readingOperations({ calls }: TaskDisk) {
     },
     readFile: (path: PathLike, options?: Options): Buffer | string => {
       using file = calls.open(pathOf(path), constants.O_RDONLY);
-      if (file.inode instanceof Directory) fail("EISDIR", { syscall: "read", path: pathOf(path) });
+      if (file.inode instanceof Directory) fail("EISDIR", { syscall: "read" });
       return decoded(file.readToEnd(), optionsOf(options, "encoding").encoding);
     },
     readlink: (path: PathLike, options?: Options): string => {
