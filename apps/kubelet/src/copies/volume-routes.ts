@@ -1,7 +1,6 @@
 // The kubelet's side of `NodeVolumeAction` in @triarch/apimachinery. The caller is authorized.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
-import { pipeline } from "node:stream/promises";
 import {
   changesPath,
   holdingOf,
@@ -16,6 +15,7 @@ import type { CopiesContext, OnStep } from "./copies-context.ts";
 import type { KeptVolume } from "./kept-volume.ts";
 import { verifyVolume } from "./verification.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
+import { writeBody } from "./write-body.ts";
 
 const progressMs = 1_000;
 /** Of a transfer. */
@@ -106,7 +106,7 @@ async function sendFiles(
   using tar = await archiveFiles(platform, root, path, signal);
   response.writeHead(200, { "content-type": "application/x-tar" });
   // The response ends only if the archive is whole.
-  await pipeline(tar.stdout, response, { end: false });
+  await writeBody(tar.stdout, response, signal);
   await tar.succeeded();
   response.end();
 }

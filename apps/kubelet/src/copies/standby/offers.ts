@@ -1,12 +1,12 @@
 // Serves a standby's `ChangesRequest`. The API server has checked that the caller stands by for the volumes.
 import type { ServerResponse } from "node:http";
-import { pipeline } from "node:stream/promises";
 import { holdingOf, parseChangesRequest, wordOf, type ChangesRequest } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { capture, Outbox, shortageOf, VolumeError, type Changes, type Home } from "@triarch/volumes";
 import type { CopiesContext } from "../copies-context.ts";
 import type { KeptVolume } from "../kept-volume.ts";
 import { whileStill } from "../stillness.ts";
+import { writeBody } from "../write-body.ts";
 import { frameOf, type Message, type Offer, type OfferedVolume } from "./frames.ts";
 import type { Handovers } from "./handovers.ts";
 import { stepTimeoutMs, type Shelves } from "./shelves.ts";
@@ -144,7 +144,7 @@ async function sendArchive(changes: Changes, response: ServerResponse, signal: A
   async function* frames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) yield frameOf(chunk);
   }
-  await pipeline(tar.stdout, frames, response, { end: false, signal });
+  await writeBody(frames(tar.stdout), response, signal);
   await tar.succeeded(opened.codes);
   signal.throwIfAborted();
   response.write(frameOf({ kind: "end" }));
