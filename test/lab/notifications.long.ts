@@ -40,7 +40,7 @@ async function awaitMails(site: Site, count: number): Promise<void> {
 }
 
 async function awaitHealthy(via: LabHost): Promise<void> {
-  await until("no problem", patienceMs, async () => (await via.status()).problems.length === 0 || undefined, pollMs);
+  await until("no problem", patienceMs, () => via.triarch("status", "--check"), pollMs);
 }
 
 async function expectNone(t: Test, site: Site): Promise<void> {

@@ -16,6 +16,7 @@ const unwatched = [
   "console",
   "proxy",
   "relay",
+  "notify run",
   "supervise",
   "config edit",
   "completion",

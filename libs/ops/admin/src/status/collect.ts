@@ -44,6 +44,7 @@ import { keyText, scheduleReportOf, type ScheduleReport } from "../backup-state/
 import { readViewerFacts } from "./viewer-facts.ts";
 import { readVirtualIp, type VirtualIpStatus } from "./virtual-ip.ts";
 import { volumeCoverageOf, volumeLines, type VolumeCoverage } from "./volume-coverage.ts";
+import { deliveryWarnings } from "../notify/calls.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
 /** Also the form of `-o json`, so fields are only added. */
@@ -86,13 +87,18 @@ export function statusReader(target: ClusterTarget, { platform }: WithPlatform):
     if (target.kubeconfig !== undefined) {
       if (remote === undefined || platform.clock.monotonicMs() - remote.atMs > reconnectAfterMs)
         remote = { cluster: await openReadable(target, { platform }), atMs: platform.clock.monotonicMs() };
-      return "isViewer" in remote.cluster ? viewerStatus(remote.cluster) : clusterStatus(remote.cluster);
+      return "isViewer" in remote.cluster ? viewerStatus(remote.cluster) : statusWithReceivers(remote.cluster);
     }
     const directory = await requireDataDirectory(target.dataDir, ["local", "server", "agent"], { platform });
     return directory.kind === "agent"
       ? agentStatus(platform, directory)
-      : clusterStatus(await openCluster(target, { platform }));
+      : statusWithReceivers(await openCluster(target, { platform }));
   };
+}
+
+async function statusWithReceivers(cluster: ClusterConnection): Promise<ClusterStatus> {
+  const [status, failing] = await Promise.all([clusterStatus(cluster), deliveryWarnings(cluster)]);
+  return failing.length === 0 ? status : { ...status, warnings: [...(status.warnings ?? []), ...failing] };
 }
 
 /** The status through a connection that the caller keeps. */
