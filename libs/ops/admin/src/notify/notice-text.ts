@@ -45,7 +45,7 @@ export function testNotice(origin: Origin, atMs: number): Notice {
 }
 
 function titleOf({ cluster }: Origin, prefix: string, message = ""): string {
-  return `[triarch ${cluster}] ${prefix}${line(message.split(/[:;.] /)[0] ?? "", headlineLengthMax)}`;
+  return `[triarch ${cluster}] ${prefix}${line(message.split(/[;.] /)[0] ?? "", headlineLengthMax)}`;
 }
 
 function presentParagraphs({ sinceMs, problems }: PresentFailure): string[] {
