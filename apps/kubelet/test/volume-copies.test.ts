@@ -49,6 +49,8 @@ t.test("a save is repeated until the newest point is saved", async (t) => {
     delays.push((saveDueAtMs(state, schedule) - nowMs) / minute);
   }
   t.same(delays, [0.5, 1, 2, 4, 8, 15, 15]);
+  const afterOutage = afterSave({ ...begun, saveFailures: 6 }, begun, "unreachable", nowMs);
+  t.equal(saveDueAtMs(afterOutage, schedule), 100.5 * minute, "it follows the end of an outage closely");
   t.equal(saveDueAtMs(afterSave(begun, begun, "off", nowMs), schedule), 105 * minute);
   t.equal(saveDueAtMs(afterSave(begun, begun, "saved", nowMs), schedule), Infinity);
   const overtaken = afterSave(afterCapture(begun, "point", nowMs + 1), begun, "saved", nowMs);

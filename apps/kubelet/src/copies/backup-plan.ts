@@ -19,6 +19,7 @@ const minuteMs = 60_000;
 const firstDelayMs = 5 * minuteMs;
 /** The operator may turn the backups on at any time. */
 const offDelayMs = 5 * minuteMs;
+const firstRetryMs = minuteMs / 2;
 const retryMsMax = 15 * minuteMs;
 
 export interface Schedule {
@@ -58,13 +59,11 @@ export function afterRestore(state: BackupState, nowMs: number): BackupState {
   return { ...state, retryAtMs: nowMs + minuteMs };
 }
 
+/** `unreachable`: the servers or the destination did not respond to its first request, so it has cost nothing. */
+export type SaveOutcome = "saved" | "off" | "unreachable" | "failed";
+
 /** @param begun the state when the save began. A capture since then still awaits its own. */
-export function afterSave(
-  state: BackupState,
-  begun: BackupState,
-  outcome: "saved" | "off" | "failed",
-  nowMs: number,
-): BackupState {
+export function afterSave(state: BackupState, begun: BackupState, outcome: SaveOutcome, nowMs: number): BackupState {
   if (outcome === "off") return { ...state, saveAtMs: nowMs + offDelayMs, saveFailures: 0 };
   if (outcome === "saved")
     return {
@@ -73,6 +72,7 @@ export function afterSave(
       saveAtMs: 0,
       saveFailures: 0,
     };
-  const delayMs = Math.min(retryMsMax, (minuteMs / 2) * 2 ** state.saveFailures);
+  if (outcome === "unreachable") return { ...state, saveAtMs: nowMs + firstRetryMs };
+  const delayMs = Math.min(retryMsMax, firstRetryMs * 2 ** state.saveFailures);
   return { ...state, saveAtMs: nowMs + delayMs, saveFailures: state.saveFailures + 1 };
 }

@@ -4,6 +4,7 @@ import { backupIntervalMsOf, parseTime, repositoryOf, savedRecordOf, type Backup
 import { messageOf } from "@triarch/base";
 import {
   capture,
+  hasVolumeFailure,
   pointFolder,
   Repository,
   runProgram,
@@ -21,6 +22,7 @@ import {
   initialBackupState,
   saveDueAtMs,
   type BackupState,
+  type SaveOutcome,
   type Schedule,
 } from "./backup-plan.ts";
 import type { CopiesContext, OnStep } from "./copies-context.ts";
@@ -149,18 +151,19 @@ export class Backups {
     const { signal } = kept;
     return this.#saves.run(kept.namespace, signal, async () => {
       const begun = this.#stateOf(kept);
-      const end = (outcome: "saved" | "off" | "failed", problem?: string): void => {
+      const end = (outcome: SaveOutcome, problem?: string): void => {
         this.#update(kept, (state, nowMs) => afterSave(state, begun, outcome, nowMs));
         kept.note("saveFailed", problem);
       };
+      const attempt = { hasAccess: false };
       try {
-        const saved = await kept.read(() => this.#upload(kept, begun, signal, onStep));
+        const saved = await kept.read(() => this.#upload(kept, begun, attempt, onStep));
         end(typeof saved === "string" ? "off" : "saved");
         return saved;
       } catch (error) {
         signal.throwIfAborted();
         this.#context.logger.warn({ volume: kept.name, error: messageOf(error) }, "failed to save a volume");
-        end("failed", messageOf(error));
+        end(!attempt.hasAccess && hasVolumeFailure(error, "unavailable") ? "unreachable" : "failed", messageOf(error));
         throw error;
       }
     });
@@ -169,17 +172,18 @@ export class Backups {
   async #upload(
     kept: KeptVolume,
     { unsaved }: BackupState,
-    signal: AbortSignal,
+    attempt: { hasAccess: boolean },
     onStep: OnStep,
   ): Promise<BackupResult["saved"]> {
     const { platform, client } = this.#context;
-    const [name, { home, pointCurrentAtMs = 0 }] = [repositoryOf(kept.volume), kept];
+    const [name, { home, signal, pointCurrentAtMs = 0 }] = [repositoryOf(kept.volume), kept];
     if (name === undefined || home === undefined)
       throw new VolumeError("notFound", "the volume has no claim or no directory");
     const pointAtMs = unsaved === "files" ? undefined : kept.points[0];
     using _pin = kept.pin(pointAtMs ?? 0);
     const repository = new Repository(platform, client, name, signal);
     const access = await repository.access("save");
+    attempt.hasAccess = true;
     if (access.kind !== "open") return access.kind === "off" ? access.reason : "noDestination";
     const atMs = pointAtMs ?? Math.floor(platform.clock.nowMs());
     const [newest] = access.copies;
