@@ -76,7 +76,8 @@ class Pair {
     await tar.succeeded(opened.codes);
     await outbox.end(signal);
     const record = { lineage: "l", generation: 0, copy: { id, atMs: this.#count, isPoint: source !== "live" } };
-    return { id, archive, update: { record, isPartial: changes.isPartial, shape: changes.shape } };
+    const update = { record, isPartial: changes.isPartial, shape: changes.shape };
+    return { id, archive, sizeBytes: changes.sizeBytes, update };
   }
 
   async copy(source?: ChangeSource) {
@@ -243,4 +244,17 @@ await t.test("a directory changes its role in one rename, and replaces no other"
   await addStandby(platform, "v", pair.standby, signal);
   await removeShelved(platform, (await list())[0]!, signal);
   t.same([await list(), existsSync(pair.standby.work)], [[], false]);
+});
+
+await t.test("holes need neither room nor time, in a first copy or a later one", { skip, timeout }, async (t) => {
+  const pair = await Pair.create(t);
+  // `describeTree` would read the holes.
+  const ends = (home: Home) =>
+    sh('cd "$1"; for file in */*; do stat -c "%n %s %a %u %y" "$file"; tail -c 2 "$file"; done', home.data);
+  for (const name of ["first", "later"]) {
+    const write = 'mkdir "$1"; echo x | dd of="$1/sparse" bs=1G seek=4000 status=none; chown 5 "$1/sparse"';
+    sh(write, join(pair.holder.data, name));
+    t.ok((await pair.copy("live"))!.sizeBytes < 2 ** 20, name);
+    t.equal(ends(pair.standby), ends(pair.holder));
+  }
 });

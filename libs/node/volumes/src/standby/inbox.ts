@@ -99,7 +99,10 @@ s|^t \([0-9]*\)$|truncate \1|p
 s|^p \([0-9]* [0-9]*\)$|fpunch \1|p
 s|^w \([0-9]*\) \([0-9]*\) \([0-9]\{1,7\}\)$|pwrite -q -b \3 -i /in/ranges -s \1 \2 \3|p`;
 
-/** The patched files have a second name in $1 meanwhile. Every file that rsync finds in place is one of those. */
+/**
+ * The patched files have a second name in $1 meanwhile. Every file that rsync finds in place is one of those,
+ * or a long one that cp has just written: rsync would read its holes, which takes minutes for each 100 GB.
+ */
 const applyScript = `
 each_patch() {
   while read -rd '' number && IFS= read -rd '' former && IFS= read -rd '' path; do "$1"; done < /in/patches
@@ -111,6 +114,7 @@ held=$1
 if [ -s /in/patches ] && [ ! -e /in/held ]; then mkdir -p -- "$held"; each_patch hold; : > /in/held; fi
 if [ ! -e /in/applied ]; then
   (cd /data; xargs -0 -r rm -rf --) < /in/removals
+  (cd /in/data; find . -type f -size +64M -links 1 -exec cp --parents --reflink=never -t /data -- {} +)
   merge /in/data /data
   if [ -s /in/patches ]; then
     sed -n '${spanCommands}' /in/spans | (${xfsIo('"$held"', true, ">/dev/null")})

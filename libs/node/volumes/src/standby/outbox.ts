@@ -13,7 +13,7 @@ import { namesOf } from "../points/capture-folder.ts";
 import { readMaps, xfsIo } from "../points/extent-maps.ts";
 import { listTree, readStamps, stampsOf } from "../points/listings.ts";
 import { stampTickMs } from "../points/point-builder.ts";
-import { isLargeFile, planCopy, type Listing } from "../points/tree-plan.ts";
+import { isLargeFile, planCopy, sizeOf, type Listing } from "../points/tree-plan.ts";
 import { discard, type Home } from "../pool/home.ts";
 import { Program, runProgram, script, type Command } from "../programs/program.ts";
 import { confined, inBackground, tarFlags } from "../programs/sandbox.ts";
@@ -38,6 +38,7 @@ const clonesMax = 500;
 /** A pod waits for these. */
 const firstClonesMax = 200;
 const recentMs = 10_000;
+const measuredBytesMin = 2 ** 20;
 
 export class Outbox {
   readonly #platform: Platform;
@@ -85,9 +86,10 @@ export class Outbox {
       unneeded: namesOf(keys.filter((key) => key !== "" && !needed.has(key))),
     });
     const rangeBytes = plan.patches.length === 0 ? 0 : await this.#packRanges(plan.patches, root);
+    const holeBytes = await this.#holeBytesOf(plan.entries, current, source);
     return {
       isPartial: base !== undefined,
-      sizeBytes: plan.entryBytes + rangeBytes,
+      sizeBytes: plan.entryBytes - holeBytes + rangeBytes,
       shape: source === "live" ? undefined : shapeOf(current),
       open: () => ({ tar: this.#archiver(source), codes: source === "live" ? [0, 1] : [0] }),
     };
@@ -123,6 +125,19 @@ export class Outbox {
     return listing;
   }
 
+  /** A listing has the lengths of files, but holes and further hard links need no room in the archive or on the standby. */
+  async #holeBytesOf(entries: readonly string[], listing: Listing, source: ChangeSource): Promise<number> {
+    const paths = entries.filter((path) => sizeOf(listing.get(path)) >= measuredBytesMin);
+    if (paths.length === 0) return 0;
+    // du fails for a file of a live volume that has vanished, and still prints the total.
+    const text = "cd /data; { du -0 -B1 -c --files0-from=- || true; } | tail -z -n 1";
+    const command = confined({ readOnly: { "/data": this.#dataOf(source) } }, script(text));
+    using du = new Program(this.#platform, command, { signal: this.#signal, purpose: "measure the large files" });
+    const usedBytes = parseInt((await du.finish(namesOf(paths))).toString(), 10);
+    const lengthBytes = paths.reduce((sum, path) => sum + sizeOf(listing.get(path)), 0);
+    return usedBytes < lengthBytes ? lengthBytes - usedBytes : 0;
+  }
+
   /** @returns their size */
   async #packRanges(patches: readonly Patch[], root: string): Promise<number> {
     const names = patches.flatMap(({ formerKey }, number) => [`links/${number}`, `../large/${formerKey}`]);
@@ -147,7 +162,7 @@ export class Outbox {
   }
 
   #archiver(source: ChangeSource): Program {
-    const data = source === "captured" ? this.#path("out/data") : this.#home.data;
+    const data = this.#dataOf(source);
     const tolerance = source === "live" ? "--ignore-failed-read --warning=none" : "";
     const text = `exec tar -c -b 128 --sparse ${tarFlags} ${tolerance} -C /source --no-recursion --null -T /out/entries \
       --recursion -C /out removals patches spans ranges stubs`;
@@ -178,6 +193,10 @@ export class Outbox {
 
   #readStamps(name: string): Promise<Listing | undefined> {
     return readStamps(this.#platform, this.#path(name), this.#signal);
+  }
+
+  #dataOf(source: ChangeSource): string {
+    return source === "captured" ? this.#path("out/data") : this.#home.data;
   }
 
   #path(name = ""): string {
