@@ -38,7 +38,8 @@ const clonesMax = 500;
 /** A pod waits for these. */
 const firstClonesMax = 200;
 const recentMs = 10_000;
-const measuredBytesMin = 2 ** 20;
+/** Measuring delays the archive, during which a live volume changes, so it is only done where holes can matter. */
+const measuredBytesMin = 64 * 2 ** 20;
 
 export class Outbox {
   readonly #platform: Platform;
