@@ -138,12 +138,7 @@ t.test("status is true, and its remedies work", options, async (t) => {
     t.notMatch((await reading).problems.join(), "quorum is lost");
     await healthy(s1, 3);
     using _lost = await freeze(s2, s3);
-    await problemOn(s1, "member");
-    const { exitCode, problemDetails, stderr } = await until("no leader", patienceMs, async () => {
-      const status = await check(s1);
-      assert.equal(status.available, false);
-      return status;
-    });
+    const { exitCode, problemDetails, stderr } = await check(s1);
     t.equal(exitCode, 1);
     t.match(problemDetails[0]?.message, "quorum is lost");
     t.strictSame([...new Set(problemDetails.map(({ subject }) => subject))], ["quorum"]);

@@ -7,6 +7,11 @@ const joins = constantsOf("libs/ops/host/src/join/join-client.ts");
 const environment = constantsOf("libs/ops/host/src/checks/environment-checks.ts");
 const doctor = constantsOf("libs/ops/admin/src/doctor/cluster-plan.ts");
 const reachable = constantsOf("libs/ops/admin/src/doctor/reachable-plan.ts");
+const addons = constantsOf("libs/ops/admin/src/status/addon-problems.ts");
+const workloads = constantsOf("libs/ops/admin/src/status/workload-problems.ts");
+const workloadCauses = constantsOf("libs/ops/admin/src/status/workload-causes.ts");
+const siteCertificates = constantsOf("libs/ops/admin/src/status/certificate-problems.ts");
+const fills = constantsOf("apps/kubelet/src/volumes/full-volumes.ts");
 const bundle = constantsOf("libs/ops/admin/src/bundle/sources.ts");
 const faults = constantsOf("libs/ops/supervisor/src/faults/leased-faults.ts");
 const serverLoss = constantsOf("libs/ops/drill/src/server-loss.ts");
@@ -61,6 +66,14 @@ export const operations: Statements = {
   ],
   "reference/status.md": [
     states`respond within ${members.number("responseTimeoutMs")}`,
+    states`for ${addons.number("failing")} after an error`,
+    states`for ${addons.number("running")} while it runs, or for ${addons.number("starting")} while`,
+    states`counts after ${workloadCauses.number("operationGraceMs")}`,
+    states`${workloads.number("podsPerListMax")} pending pods, ${workloads.number("lostNodesMax")} lost nodes and ${workloads.number("workloadsMax")} workloads`,
+    states`A volume has ${fills.number("reportedFrom") / 100} of its size`,
+    states`less than ${fills.number("reportedUntil") / 100}. Its node checks every ${fills.number("fillCheckMs")}`,
+    states`${siteCertificates.number("ingressesMax")} Ingresses and ${siteCertificates.number("secretsMax")} Secrets`,
+    states`again after ${siteCertificates.number("recheckMs")}`,
     states`a round trip exceeds ${roundTrips.number("distanceMaxMs")}`,
   ],
   "reference/operations.md": [

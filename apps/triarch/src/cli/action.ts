@@ -1,6 +1,8 @@
 // Connects commander actions to command implementations, exit codes and Ctrl-C.
+import type { Command } from "commander";
 import { OperationError } from "@triarch/reporting";
 import { perPlatform, type Platform } from "@triarch/platform";
+import { inScope } from "./command-scope.ts";
 
 /** The first two signals request a clean stop; the third exits immediately. */
 const interruptionOf = perPlatform((platform) => {
@@ -35,11 +37,10 @@ export function lazy<A extends unknown[]>(
   load: () => Promise<(platform: Platform, ...args: A) => Promise<number> | number>,
 ): (...args: unknown[]) => Promise<void> {
   return async (...args) => {
-    const command = await load();
     // Commander's last argument is the Command object; the signal takes its place.
-    platform.process.exitCode = await command(
-      platform,
-      ...([...args.slice(0, -1), interruptionOf(platform).signal] as A),
+    const given = [...args.slice(0, -1), interruptionOf(platform).signal] as A;
+    platform.process.exitCode = await inScope(platform, args.at(-1) as Command, async (scoped) =>
+      (await load())(scoped, ...given),
     );
   };
 }

@@ -1,21 +1,15 @@
 // The command line. Exit codes: 0 success, 1 failure, 2 invalid usage.
-import { CommanderError, type Command } from "commander";
+import { CommanderError } from "commander";
 import colours from "picocolors";
 import { messageOf, OperationError, printable, printableLines } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
-import { awaitedBy, watchSilence } from "../output/silence.ts";
 import { catchSignals, releaseSignals } from "./action.ts";
 import { buildProgram } from "./program.ts";
 
 export async function main(platform: Platform): Promise<void> {
   catchSignals(platform);
   try {
-    using watches = new DisposableStack();
-    const program = buildProgram({ platform }).hook("preAction", (_program, command) => {
-      const what = awaitedBy(wordsOf(command).join(" "), command.opts());
-      if (what !== undefined) watches.use(watchSilence(platform, what));
-    });
-    await program.parseAsync(platform.process.argv);
+    await buildProgram({ platform }).parseAsync(platform.process.argv);
   } catch (error) {
     if (error instanceof CommanderError) {
       platform.process.exitCode = error.exitCode === 0 ? 0 : 2;
@@ -29,8 +23,4 @@ export async function main(platform: Platform): Promise<void> {
   } finally {
     releaseSignals(platform);
   }
-}
-
-function wordsOf(command: Command): readonly string[] {
-  return command.parent === null ? [] : [...wordsOf(command.parent), command.name()];
 }

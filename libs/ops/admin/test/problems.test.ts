@@ -8,7 +8,7 @@ import {
 } from "@triarch/plans";
 import { problemLine } from "../src/cluster/problem.ts";
 import type { StatusFacts } from "../src/status/facts.ts";
-import { confirmLeaderless, type MemberStatus } from "../src/status/members.ts";
+import { confirmQuorum, type MemberStatus } from "../src/status/members.ts";
 import { networkWarnings } from "../src/status/network-warnings.ts";
 import { pressureWarnings } from "../src/status/pressure-warnings.ts";
 import { clusterProblems, toleratedFailures } from "../src/status/problems.ts";
@@ -246,13 +246,19 @@ t.test("members without a leader are queried again, with more patience", async (
   const timeoutsUntil = async (leadsAfter: number): Promise<readonly number[]> => {
     const timeoutsMs: number[] = [];
     const found = () => members(timeoutsMs.length >= leadsAfter ? "leader" : "unreachable") as readonly MemberStatus[];
-    const [last] = await confirmLeaderless(found(), async (timeoutMs) => (timeoutsMs.push(timeoutMs), found()));
+    const [last] = await confirmQuorum(found(), async (timeoutMs) => (timeoutsMs.push(timeoutMs), found()));
     t.equal(last?.role, leadsAfter === Infinity ? "unreachable" : "leader");
     return timeoutsMs;
   };
   t.strictSame(await timeoutsUntil(0), []);
   t.strictSame(await timeoutsUntil(1), [2_000]);
   t.strictSame(await timeoutsUntil(Infinity), [2_000, 4_000]);
+  const alone = (role: MemberStatus["role"]) => members(role, "unreachable", "unreachable") as readonly MemberStatus[];
+  t.strictSame(
+    await confirmQuorum(alone("leader"), async () => alone("follower")),
+    alone("follower"),
+    "so is a leader without most members",
+  );
 });
 
 t.test("tolerated failures", async (t) => {

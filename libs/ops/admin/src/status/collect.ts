@@ -30,7 +30,7 @@ import { readApiStatus, readOwnNode, type ApiStatus } from "./api-status.ts";
 import { problemLine, type StatusProblem } from "../cluster/problem.ts";
 import type { MachineFacts, StatusFacts } from "./facts.ts";
 import { hostsOf } from "./host-problems.ts";
-import { confirmLeaderless, queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
+import { confirmQuorum, queryMembers, responseTimeoutMs, type MemberStatus } from "./members.ts";
 import { failoverWarnings } from "./failover-warnings.ts";
 import { networkWarnings } from "./network-warnings.ts";
 import { imageWarnings } from "./image-warnings.ts";
@@ -106,16 +106,19 @@ export async function clusterStatus(cluster: ClusterConnection): Promise<Cluster
   };
   const query = (timeoutMs: number) =>
     queryMembers(cluster.platform, cluster.servers, cluster.etcdTls, { pidOf, timeoutMs });
-  const [queried, reports, virtualIp] = await Promise.all([
-    query(responseTimeoutMs),
-    deploymentOf(cluster).readReports(),
+  const reporting = deploymentOf(cluster).readReports();
+  const isReported = async (): Promise<boolean> =>
+    machine === undefined && (await reporting).some((report) => report.hasQuorum);
+  const [members, reports, virtualIp] = await Promise.all([
+    query(responseTimeoutMs).then(async (found) => {
+      const isEtcdClosed = found.every(({ role }) => role === "unreachable") && (await isReported());
+      return isEtcdClosed ? found : confirmQuorum(found, query);
+    }),
+    reporting,
     readVirtualIp(cluster),
   ]);
-  const isReported = machine === undefined && reports.some((report) => report.hasQuorum);
-  const isEtcdClosed = isReported && queried.every(({ role }) => role === "unreachable");
-  const members = isEtcdClosed ? queried : await confirmLeaderless(queried, query);
   const leader = members.find(({ role }) => role === "leader");
-  const hasQuorum = leader !== undefined || isReported;
+  const hasQuorum = leader !== undefined || (await isReported());
   const failedReads: string[] = [];
   // A read needs a new connection and a quorum, and a packet may be lost on the way to each.
   const timeoutMs = responseTimeoutMs + 2 * lossAllowanceMs(longestDistanceMs(members));

@@ -38,15 +38,23 @@ interface QueryOptions {
 /** The first finds the successor of a leader that hangs, and the second a leader that is only slow. */
 const confirmationTimeoutsMs = [responseTimeoutMs, 2 * responseTimeoutMs];
 
-/** One slow response is not a lost quorum, so members without a leader are queried again, for at most 6 s. */
-export async function confirmLeaderless(
+/**
+ * Queries the members again, for at most 6 s, until a leader and most of them respond. One slow response is not a lost
+ * quorum, and a leader that has just lost its quorum has yet to step down.
+ */
+export async function confirmQuorum(
   first: readonly MemberStatus[],
   query: (timeoutMs: number) => Promise<readonly MemberStatus[]>,
 ): Promise<readonly MemberStatus[]> {
   let members = first;
-  for (const timeoutMs of confirmationTimeoutsMs)
-    if (!members.some(({ role }) => role === "leader")) members = await query(timeoutMs);
+  for (const timeoutMs of confirmationTimeoutsMs) if (!showsQuorum(members)) members = await query(timeoutMs);
   return members;
+}
+
+function showsQuorum(members: readonly MemberStatus[]): boolean {
+  const voters = members.filter(({ role }) => role !== "learner");
+  const responding = voters.filter(({ role }) => role !== "unreachable");
+  return responding.some(({ role }) => role === "leader") && 2 * responding.length > voters.length;
 }
 
 /** Queries every server in parallel. */
