@@ -156,7 +156,15 @@ await t.test(
     sh('mkdir "$1"', pair.holder.data);
     const pod = pair.disk.startPod([process.execPath, churn, pair.holder.data, "3"]);
     await sleep(600);
-    for (let round = 0; round < 2; round++) await pair.copy("live");
+    // A folder that becomes a link between the listing and the archive fails that attempt, and the kubelet makes another.
+    for (let copied = 0, attempts = 0; copied < 2; attempts++) {
+      await pair.copy("live").then(
+        () => copied++,
+        (error: Error) => {
+          if (attempts === 30 || !error.message.startsWith("cannot unpack the changes: tar: ")) throw error;
+        },
+      );
+    }
     await pod.kill();
     await pair.copy("still");
     t.equal(pair.actual, pair.expected);
