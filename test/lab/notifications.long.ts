@@ -149,8 +149,9 @@ function fillVolume(t: Test, site: Site): Promise<void> {
   const shop = new Shop(site.servers[0]);
   return expectPair(t, site, {
     via: site.servers[0],
-    text: /shop\/uploads/,
-    cause: () => shop.exec("uploads", "dd if=/dev/zero of=large bs=1M count=600 || true"),
+    // Without XFS quotas in the kernel, only its pool limits a volume. The pool grows while it can.
+    text: /shop\/uploads|the pool is full/,
+    cause: () => shop.exec("uploads", "for i in 1 2 3 4 5 6; do cat /dev/zero >>large || sleep 2; done"),
     repair: () => until("the file's removal", patienceMs, () => shop.exec("uploads", "rm large; echo removed"), pollMs),
   });
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@triarch/base";
 import t, { type Test } from "tap";
 import { systemPlatform as platform, type Platform } from "@triarch/platform";
 import {
@@ -89,6 +90,25 @@ class Pair {
     return offer;
   }
 
+  /**
+   * If a live folder becomes a link between the listing and the archive, that update or a later one fails. As the kubelet
+   * does, this tries again, with a new standby if the update was committed.
+   */
+  async copyInTurns(source: ChangeSource, attemptsMax = 30): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return void (await this.copy(source));
+      } catch (error) {
+        const isOfRace = /^cannot (unpack the changes|update the standby)|^its files differed/.test(messageOf(error));
+        if (attempt === attemptsMax || !isOfRace) throw error;
+      }
+      const [found] = await listShelf(platform, this.disk.root, signal);
+      if (found?.pending === undefined) continue;
+      await removeShelved(platform, found, signal);
+      await addStandby(platform, "v", this.standby, signal);
+    }
+  }
+
   get actual(): string {
     return describeTree(this.standby.data);
   }
@@ -156,17 +176,9 @@ await t.test(
     sh('mkdir "$1"', pair.holder.data);
     const pod = pair.disk.startPod([process.execPath, churn, pair.holder.data, "3"]);
     await sleep(600);
-    // A folder that becomes a link between the listing and the archive fails that attempt, and the kubelet makes another.
-    for (let copied = 0, attempts = 0; copied < 2; attempts++) {
-      await pair.copy("live").then(
-        () => copied++,
-        (error: Error) => {
-          if (attempts === 30 || !error.message.startsWith("cannot unpack the changes: tar: ")) throw error;
-        },
-      );
-    }
+    for (let round = 0; round < 2; round++) await pair.copyInTurns("live");
     await pod.kill();
-    await pair.copy("still");
+    await pair.copyInTurns("still", 2);
     t.equal(pair.actual, pair.expected);
   },
 );

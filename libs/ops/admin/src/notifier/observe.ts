@@ -14,7 +14,7 @@ const nodeReadsMax = 10;
 
 export async function observeCluster(cluster: ClusterConnection): Promise<Observation> {
   const { available, members, problemDetails: problems } = await clusterStatus(cluster);
-  const isComplete = available && !problems.some(({ code }) => code === "readFailed" || code === "etcdUnreachable");
+  const isComplete = available && !problems.some(({ subject }) => subject === "status" || subject === "quorum");
   if (!available || problems.length === 0) return { problems, isComplete, expected: [] };
   const leader = members.find(({ role }) => role === "leader");
   const client = await readingFrom(cluster, leader?.apiUrl).connect("triarch-notifier", responseTimeoutMs);
