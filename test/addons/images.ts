@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { chmod, cp, mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { dockerClient, ensureLocalImage, localImage, runCommand, tryCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { programsFolder } from "@triarch/test-support";
@@ -53,7 +53,10 @@ export async function imageFromBinaries(tag: string, content: ImageContent): Pro
 export async function copyContent({ programs, files = {} }: ImageContent, root: string): Promise<void> {
   await chmod(root, 0o755);
   const libraries = (await Promise.all(Object.values(programs).map(librariesOf))).flat();
-  const copies = [...Object.entries({ ...files, ...programs }), ...new Map(libraries.map((path) => [path, path]))];
+  // An image has no ld.so.cache, through which this machine may find a library outside the loader's own folders.
+  const placesOf = (path: string) => (/^(\/usr)?\/lib/.test(path) ? [path] : [path, join("/usr/lib", basename(path))]);
+  const placed = new Map(libraries.flatMap((path) => placesOf(path).map((place) => [place, path] as const)));
+  const copies = [...Object.entries({ ...files, ...programs }), ...placed];
   for (const [target, source] of copies) {
     await mkdir(dirname(join(root, target)), { recursive: true });
     await cp(source, join(root, target), { recursive: true, dereference: true });

@@ -9,7 +9,7 @@ import { startProgram } from "../support/command.ts";
 import { until } from "../support/until.ts";
 import type { LabHost } from "./lab-host.ts";
 import { Receivers, receiverUrls, withoutMailServer, type Mail } from "./receivers.ts";
-import { Shop } from "./shop.ts";
+import { applications, Shop } from "./shop.ts";
 import { install, prepare, skip as withoutShop, type ShopSite } from "./shop-site.ts";
 import { loadTraefik, needsTraefik } from "./traefik.ts";
 
@@ -88,7 +88,7 @@ async function setUp(t: Test, site: Site): Promise<void> {
   await install(t, site);
   await loadTraefik(lab, servers);
   await installGuide.follow(s1, "ingress=traefik");
-  await new Shop(s1).check("uploads");
+  for (const name of applications) await new Shop(s1).check(name);
   await awaitHealthy(s1);
   await recipe.reader.follow(s1, "config set notify", { values: receiverUrls });
   await recipe.reader.follow(s1, "notify test");
@@ -145,14 +145,18 @@ function killBucket(t: Test, site: Site): Promise<void> {
   });
 }
 
-function fillVolume(t: Test, site: Site): Promise<void> {
+async function fillVolume(t: Test, site: Site): Promise<void> {
   const shop = new Shop(site.servers[0]);
-  return expectPair(t, site, {
+  const node = await shop.field("uploads", ".spec.nodeName");
+  const volume = await shop.kubectl("get", "pvc", "uploads", "-o", "jsonpath={.spec.volumeName}");
+  const FILE = `${await shop.kubectl("get", "pv", volume, "-o", "jsonpath={.spec.local.path}")}/large`;
+  const holder = site.servers.find(({ name }) => name === node)!;
+  // Without XFS quotas in the kernel, only the disk limits a volume, and its pod is then evicted.
+  await expectPair(t, site, {
     via: site.servers[0],
-    // Without XFS quotas in the kernel, only its pool limits a volume. The pool grows while it can.
-    text: /shop\/uploads|the pool is full/,
-    cause: () => shop.exec("uploads", "for i in 1 2 3 4 5 6; do cat /dev/zero >>large || sleep 2; done"),
-    repair: () => until("the file's removal", patienceMs, () => shop.exec("uploads", "rm large; echo removed"), pollMs),
+    text: /shop\/uploads/,
+    cause: () => holder.run('for i in 1 2 3 4 5 6; do cat /dev/zero >>"$FILE" || sleep 2; done', { FILE }),
+    repair: () => holder.run('rm "$FILE"', { FILE }),
   });
 }
 

@@ -17,6 +17,7 @@ import { listingTests, planCopy, planMerge, rewrittenLargeFiles, type CopyPlan, 
 
 /** The names for one `cp`, which keeps only the links among its own arguments. */
 const batchBytesMax = 500_000;
+const clonersMax = 2;
 /** A change in the same tick of the kernel's clock as a listing would leave its stamp as it is. */
 export const stampTickMs = 12;
 
@@ -82,10 +83,7 @@ export class PointBuilder {
     if (all === undefined) return { changedCount: 0, listingMs };
     await this.#mirrors.add(rewrittenLargeFiles(this.#held, live, all));
     const { plan, mirrored } = this.#split(all, live);
-    for (const batch of batchesOf(plan)) {
-      using cloner = this.#copier("--reflink=always");
-      await cloner.finish(batch, [0, 123]);
-    }
+    await this.#cloneAll(batchesOf(plan));
     using archiver = this.#archiver();
     await archiver.finish(namesOf(plan.folders), [0, 1, 2]);
     await this.#merge(live, plan);
@@ -141,6 +139,17 @@ export class PointBuilder {
       gzip -1 > capture/stamps; rm -rf capture/{delta,mirrors,folders.tar}
       sync -f .; mv -T capture "$1"; sync -- "\${1%/*}"`;
     await this.#withPoints("finish a point", text, folder, stampsOf(this.#held));
+  }
+
+  /** A clone costs the kernel's CPU time for each file, so several programs share the batches. */
+  async #cloneAll(batches: readonly Buffer[]): Promise<void> {
+    using programs = new DisposableStack();
+    const rest = batches.values();
+    const work = async (): Promise<void> => {
+      for (const batch of rest)
+        if (!programs.disposed) await programs.use(this.#copier("--reflink=always")).finish(batch, [0, 123]);
+    };
+    await Promise.all(Array.from({ length: clonersMax }, work));
   }
 
   #split(all: CopyPlan, live: Listing): { readonly plan: CopyPlan; readonly mirrored: readonly string[] } {

@@ -11,18 +11,17 @@ import { confined } from "../programs/sandbox.ts";
 const digScript = `
 cd /target
 [ -d data ] || exit 0
-trap 'rm -f zeros attributes' EXIT
+trap 'rm -rf zeros files attributes' EXIT
 truncate -s 4096 zeros
-keep() { cp --attributes-only --preserve=timestamps,xattr -- "$1" "$2"; }
 {
   find data -type f -size +1M -print0
   find data -type f -size +3k ! -size +1M -print0 | xargs -0r sh -c 'grep -laZFf zeros -- "$@" || [ $? = 1 ]' sh
-} | while IFS= read -rd '' file; do
-  keep "$file" attributes
-  fallocate --dig-holes -- "$file"
-  keep attributes "$file"
-  rm attributes
-done`;
+} > files
+keep() { xargs -0r cp --attributes-only --preserve=timestamps,xattr --parents -t "$1" -- < /target/files; }
+mkdir attributes
+keep attributes
+xargs -0r -n 1 -P 2 fallocate --dig-holes -- < files
+(cd attributes; keep /target)`;
 
 /** Turns each block of zeros into a hole. @param target has the files in its subfolder `data` */
 export async function digHoles(platform: Platform, target: string, signal: AbortSignal): Promise<void> {

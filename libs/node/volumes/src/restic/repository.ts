@@ -10,6 +10,7 @@ import {
 import { messageOf, utf8Text } from "@triarch/base";
 import type { BalancedKubeClient } from "@triarch/client";
 import type { Platform } from "@triarch/platform";
+import { runProgram, script } from "../programs/program.ts";
 import { hasVolumeFailure, VolumeError } from "../programs/volume-error.ts";
 import { digHoles } from "./holes.ts";
 import { failureText, startResticRelay } from "./relay.ts";
@@ -43,6 +44,8 @@ export interface FetchRequest {
 const stallMsMax = 300_000;
 /** Some files could not be read, for example because a pod deleted them meanwhile. */
 const incompleteExitCode = 3;
+const progressIntervalMs = 1_000;
+const cacheName = "restic-cache";
 
 export class Repository {
   readonly #platform: Platform;
@@ -96,19 +99,26 @@ export class Repository {
     const include = path === undefined ? [] : ["--include", `${snapshotRoot}/${path}`.replaceAll(/[\\*?[]/g, "\\$&")];
     // A lock would be a write, and a test copy may not write to its original's backups.
     const flags = ["--json", "--no-lock", ...(restoresHoles ? ["--sparse"] : []), ...include];
+    // Without a cache, restic requests each folder of the copy by itself, and twice.
+    const cache = ["--cache-dir", `${seenAs}/${cacheName}`];
     let downloadedBytes = 0;
+    // restic 0.14 reports no progress of its own. Each report may be a write to the API.
+    using _progress = this.#platform.timers.every(progressIntervalMs, () => {
+      if (!restoresHoles) onProgress?.(downloadedBytes, copy.sizeBytes);
+    });
     await this.#run(
       {
         password,
-        args: ["restore", copy.snapshot, ...flags, "--target", seenAs],
+        args: ["restore", copy.snapshot, ...flags, ...cache, "--target", seenAs],
         purpose: "restore the files",
         confinement,
         onMessage: (message) =>
           onProgress?.(Number(message["bytes_restored"] ?? 0), Number(message["total_bytes"] ?? 0)),
       },
-      // restic 0.14 reports no progress of its own.
-      (bytes) => restoresHoles || onProgress?.((downloadedBytes += bytes), copy.sizeBytes),
+      (bytes) => (downloadedBytes += bytes),
     );
+    const removal = script('rm -rf -- "$1"', `${target}/${cacheName}`);
+    await runProgram(this.#platform, removal, { signal: this.#signal, purpose: "remove restic's cache" });
     if (isConfined) await digHoles(this.#platform, target, this.#signal);
   }
 
