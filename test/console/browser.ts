@@ -10,6 +10,8 @@ import { top } from "../support/cluster.ts";
 import { startProgram } from "../support/command.ts";
 
 export const patienceMs = 60_000;
+/** They differ by 15 minutes, as the two ends of `ssh -L` may, and neither has daylight saving time. */
+const zones = { browser: "Asia/Kolkata", console: "Asia/Kathmandu" };
 const desktop = { width: 1280, height: 800 };
 const phone = { width: 375, height: 740 };
 /** With this variable, `inspect` saves screenshots into that folder. */
@@ -23,7 +25,10 @@ export function launchBrowser(): Promise<Browser> {
 }
 
 export async function startConsole(args: readonly string[], cwd: string) {
-  const program = startProgram(process.execPath, [triarchProgram(top), "console", "--no-open", ...args], { cwd });
+  const program = startProgram(process.execPath, [triarchProgram(top), "console", "--no-open", ...args], {
+    cwd,
+    env: { TZ: zones.console },
+  });
   await program.waitForOutput(/#link=\w+\n/, patienceMs);
   const stop = (): Promise<number> => {
     program.signal("SIGINT");
@@ -34,7 +39,7 @@ export async function startConsole(args: readonly string[], cwd: string) {
 
 /** A page in a new profile, with everything that it has received and every error that it has logged. */
 export async function openPage(browser: Browser, link: string) {
-  const page = await browser.newPage({ viewport: desktop });
+  const page = await browser.newPage({ viewport: desktop, timezoneId: zones.browser });
   const seen = { frames: [] as string[], urls: [] as string[], errors: [] as string[], loads: 0 };
   page.setDefaultTimeout(patienceMs);
   page.on("websocket", (socket) => socket.on("framereceived", ({ payload }) => seen.frames.push(String(payload))));

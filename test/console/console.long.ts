@@ -82,11 +82,37 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     await untilJob(page, "w1 is drained.");
     await page.getByRole("row", { name: /w1.*Cordoned.*0 pods/ }).waitFor();
     t.same(await inspect(page, "nodes"), []);
+    await page.getByRole("searchbox").fill("ready cordoned");
+    await button("Drain: w2").waitFor({ state: "detached" });
+    t.equal(await button("Drain: w1").count(), 1, "a search matches the status");
+    await go(page, "Forecast");
+    await page.getByText(/affect no workload in this table:.* machine w1/).waitFor();
+    await go(page, "Workloads");
     await button("Uncordon: w1").click();
     await confirm(page);
     await untilJob(page, "w1 is schedulable.");
     t.equal(await kubectl("get", "node", "w1", "-o", "jsonpath={.spec.unschedulable}"), "");
     await button("Dismiss").click();
+  });
+
+  await t.test("a drain names the budget that it waits for, in view of a scrolled page", async (t) => {
+    await inShop("rollout", "status", "deployment/web");
+    await inShop("create", "poddisruptionbudget", "keep-web", "--selector=app=web", "--min-available=3");
+    await page.setViewportSize({ width: 1280, height: 260 });
+    await button("Drain: w2").click();
+    await confirm(page, "w2");
+    await untilJob(page, "The disruption budget keep-web needs 3 healthy pods");
+    for (const top of ["scrollY", "document.body.scrollHeight"]) {
+      await page.evaluate(`scrollTo({ top: ${top} })`);
+      const { y = -1 } = (await page.locator(".job").first().boundingBox()) ?? {};
+      t.ok(y >= 0 && y < 260, `the job is at ${y}`);
+    }
+    await page.setViewportSize({ width: 1280, height: 800 });
+    await button("Stop").click();
+    await untilJob(page, "Stopped");
+    await button("Dismiss").click();
+    await inShop("delete", "poddisruptionbudget", "keep-web");
+    await kubectl("uncordon", "w2");
   });
 
   await t.test("a hostile label and a hostile event stay text", async (t) => {
@@ -162,13 +188,45 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       (await cluster.status()).members.filter(({ role }) => role === "unreachable"),
       [],
     );
+    await page.getByRole("region", { name: "Drill follower-hang" }).getByText("stopped", { exact: true }).waitFor();
+    t.equal(await page.getByText(/^failed$/i).count(), 0, "it has no second verdict");
+    await button("Dismiss").click();
+  });
+
+  await t.test("a drill that is skipped has not failed", async (t) => {
+    await button("Run: worker-replace").click();
+    await confirm(page, "worker-replace");
+    await untilJob(page, /^Skipped.*needs a NodePool/);
+    await page.getByRole("region", { name: "Drill worker-replace" }).getByText("skipped").first().waitFor();
+    t.equal(await page.getByText(/^failed$/i).count(), 0);
     await button("Dismiss").click();
   });
 
   await t.test("a deleted namespace is restored from a point in time", async (t) => {
     await inShop("patch", "secret", "login", "-p", JSON.stringify({ stringData: { password: passwords[1] } }));
+    const shared = { storageClassName: "", accessModes: ["ReadWriteMany"] };
+    const size = { storage: "1Gi" };
+    const items = [
+      {
+        apiVersion: "v1",
+        kind: "PersistentVolume",
+        metadata: { name: "files" },
+        spec: { ...shared, capacity: size, hostPath: { path: cluster.file("files") } },
+      },
+      {
+        apiVersion: "v1",
+        kind: "PersistentVolumeClaim",
+        metadata: { name: "files" },
+        spec: { ...shared, resources: { requests: size } },
+      },
+    ];
+    await writeFile(cluster.file("volume.json"), JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+    await inShop("create", "-f", cluster.file("volume.json"));
+    await inShop("wait", "--for=jsonpath={.status.phase}=Bound", "pvc/files");
     const time = new Date().toISOString();
+    const browserTime = new Date(Date.parse(time) + 5.5 * 3_600_000).toISOString().replace("T", " ").replace("Z", "");
     await kubectl("delete", "namespace", "shop");
+    await kubectl("delete", "persistentvolume", "files");
     await go(page, "Backups", "Object history");
     await page.getByLabel("Resource").fill("secret");
     await page.getByLabel("Name", { exact: true }).fill("login");
@@ -192,10 +250,30 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       `.data.password: "(hidden)" → "(hidden)"`,
     );
     t.same(await inspect(page, "compare"), []);
+    const compare = async (): Promise<string> => {
+      await button("Compare").click();
+      return page.locator(".result").locator(".command code, .notice").innerText();
+    };
+    await page.getByLabel("From").fill("latest");
+    const [, ...words] = (await compare()).split(" ");
+    t.match(words.join(" "), new RegExp(`--from-revision \\d+ --to-time ${time}`));
+    t.match(
+      await cluster.triarch(words.slice(0, words.indexOf("--data-dir"))),
+      { exitCode: 0 },
+      "the command is valid",
+    );
+    const slider = page.getByRole("slider", { name: "Point in time" });
+    await slider.press("Home");
+    const picked = new Date(Number(await slider.inputValue()) * 1_000).toISOString();
+    t.match(await compare(), `--from-time ${picked}`, "a picked time is the same instant in the console's zone");
+    await page.getByLabel("Namespace").fill("shpo");
+    t.match(await compare(), "neither point has the namespace shpo");
+    await page.getByLabel("From").fill("2020-01-01 00:00");
+    t.match(await compare(), /enter its revision, \d+$/);
 
     await go(page, "Restore a namespace");
     await page.getByLabel("Namespace", { exact: true }).fill("shop");
-    await page.getByLabel("As it was at").fill(time);
+    await page.getByLabel("As it was at").fill(browserTime);
     t.equal(await button("Restore shop").count(), 0, "not before a preview");
     await button("Preview").click();
     await page
@@ -203,11 +281,21 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       .first()
       .waitFor();
     t.match(await cluster.kubectl(["get", "namespace", "shop"]), { stderr: "NotFound" }, "a preview changes nothing");
+    const claim = page.getByRole("row", { name: /persistentvolumeclaims.files/ });
+    t.match(await claim.innerText(), "gets a new, empty volume");
+    t.equal(await claim.locator(".badge").getAttribute("class"), "badge warning");
+    const [, count] = /(\d+) objects will be created/.exec(await page.locator(".result .notice").innerText()) ?? [];
     t.same(await inspect(page, "backups"), []);
+    await page.getByLabel("As it was at").fill("latest");
+    t.equal(await button("Restore shop").count(), 0, "not below the preview of another point");
+    await page.getByLabel("As it was at").fill(browserTime);
+    await button("Preview").click();
     await button("Restore shop").click();
     t.same(await inspect(page, "confirmation"), []);
     t.match(await confirm(page, "shop"), `--namespace shop --to-time ${time}`);
     await untilJob(page, /Created \d+ objects in shop/);
+    t.match(await page.locator(".job").innerText(), new RegExp(`Created ${count} objects.*new, empty volume`, "s"));
+    t.equal(await button("Restore shop").count(), 0, "not once it is restored");
     t.equal((await cluster.get<Deployment>("deployment", "web", "-n", "shop")).spec?.replicas, 3);
     t.equal(atob(await inShop("get", "secret", "login", "-o", "jsonpath={.data.password}")), passwords[1]);
   });
@@ -220,6 +308,7 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       await untilJob(page, outcome);
     }
     t.match(await cluster.triarch(["snapshot", "check", cluster.file("saved.db")]), { stdout: "0 unreadable" });
+    await page.getByRole("group", { name: "Saved snapshots" }).getByText("saved.db").waitFor();
     await button("Dismiss").click();
   });
 
@@ -233,6 +322,16 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     await confirm(page);
     await untilJob(page, "w2 is not in maintenance.");
     await button("Dismiss").click();
+  });
+
+  await t.test("a server in maintenance is not offered the leadership", async (t) => {
+    await go(page, "Overview");
+    const name = (await cluster.status()).members.find(({ role }) => role === "follower")?.name ?? assert.fail();
+    await button(`Make leader: ${name}`).waitFor();
+    await cluster.mustTriarch(["host", "maintenance", name, "on"]);
+    await button(`End maintenance: ${name}`).waitFor();
+    t.equal(await button(`Make leader: ${name}`).count(), 0);
+    await cluster.mustTriarch(["host", "maintenance", name, "off"]);
   });
 
   await kubectl("apply", "-f", join(top, "deploy/console/viewer.yaml"));
@@ -281,12 +380,29 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       await sendDirectly(page, { type: "start", action, confirmation });
       await t.resolves(untilJob(page, failure), action.kind);
     }
-    const restore = { kind: "restore", namespace: "shop", point: "latest" };
+    t.equal(await page.locator(".job .badge.bad").count(), attempts.length, "no failure hides an earlier one");
+    const restore = { kind: "restore", namespace: "shop", point: { kind: "revision", revision: 1 } };
     t.match(await sendDirectly(page, { type: "start", action: restore, confirmation: "shop" }), {
       problem: { code: "rejected" },
     });
     t.equal((await cluster.get<Deployment>("deployment", "web", "-n", "shop")).spec?.replicas, 3);
+    for (const _attempt of attempts) await page.getByRole("button", { name: "Dismiss" }).first().click();
     await go(page, "Overview");
+  });
+
+  await t.test("a read-only user sees a frozen server before its Host says so", async (t) => {
+    const { page } = ada;
+    const { name, pid } = (await cluster.status()).members.find(({ role }) => role === "follower") ?? assert.fail();
+    process.kill(pid ?? assert.fail(), "SIGSTOP");
+    try {
+      await page.getByText(`${name} is unreachable: its API does not respond`).waitFor();
+      t.equal(await page.getByRole("listitem", { name: `${name}, unreachable` }).count(), 1);
+      t.match(await page.getByRole("heading", { level: 1 }).innerText(), /problem.* no further server failure/);
+      t.match(await page.getByText(/^Not checked/).innerText(), "the servers' keys");
+    } finally {
+      process.kill(pid ?? assert.fail(), "SIGCONT");
+    }
+    await page.getByRole("heading", { name: healthy }).waitFor();
   });
 
   await t.test("without a quorum it marks its data as stale, and names the remedy", async (t) => {
@@ -343,5 +459,14 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       await ada.page.locator(".notice").first().innerText(),
       /^Stale since .* the connection to the console was lost/,
     );
+  });
+
+  await t.test("after `triarch down` it does not say that pods run", async (t) => {
+    await cluster.mustTriarch(["down"]);
+    const { link, stop } = await startConsole(["--data-dir", cluster.dataDir], cluster.folder);
+    t.teardown(stop);
+    const { page } = await openPage(browser, link);
+    await page.getByRole("heading", { name: "The cluster is not running." }).waitFor();
+    t.equal(await page.locator(".workers").innerText(), "The nodes are stopped with the cluster.");
   });
 });

@@ -11,10 +11,17 @@ export function roughDuration(ms: number): string {
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
 }
 
-/** Local time as `2026-12-26 14:03:00`, which the commands accept too. */
+/** The browser's local time as `2026-12-26 14:03:00`. */
 export function dateTime(atMs: number): string {
   const offsetMs = new Date(atMs).getTimezoneOffset() * 60_000;
   return new Date(atMs - offsetMs).toISOString().slice(0, 19).replace("T", " ");
+}
+
+/** As `2026-12-26 14:03:00 +01:00`, which is the same instant wherever it is pasted. */
+export function zonedDateTime(atMs: number): string {
+  const offsetMinutes = -new Date(atMs).getTimezoneOffset();
+  const offset = new Date(Math.abs(offsetMinutes) * 60_000).toISOString().slice(11, 16);
+  return `${dateTime(atMs)} ${offsetMinutes < 0 ? "-" : "+"}${offset}`;
 }
 
 export function timeOfDay(atMs: number): string {

@@ -16,7 +16,8 @@ export function Dialog({ title, isWide = false, onClose, children }: DialogProps
     dialog.current?.showModal();
     dialog.current?.querySelector("input")?.focus();
     return () => {
-      if (opener instanceof HTMLElement) opener.focus();
+      // A confirmed action scrolls to its progress, and the focus must not scroll back.
+      if (opener instanceof HTMLElement) opener.focus({ preventScroll: true });
     };
   }, []);
   return (

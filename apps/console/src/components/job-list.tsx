@@ -1,6 +1,6 @@
-// The running actions, and the last one that has ended.
+// The running actions, the failed ones, and the last one that has ended.
 import { useState, type ReactNode } from "react";
-import type { Job } from "@triarch/console-model";
+import { shownJobs, type Job } from "@triarch/console-model";
 import { useShell } from "../live/shell-context.ts";
 import { useConnection } from "../live/use-topic.ts";
 import { Badge, Message, ProblemText } from "./text.tsx";
@@ -9,19 +9,20 @@ const states = {
   running: { tone: "accent", text: "Running" },
   succeeded: { tone: "good", text: "Done" },
   failed: { tone: "bad", text: "Failed" },
+  skipped: { tone: "neutral", text: "Skipped" },
   stopped: { tone: "neutral", text: "Stopped" },
 } as const;
-const dismissedKey = "dismissed-job";
+const dismissedKey = "dismissed-jobs";
 
 export function JobList(): ReactNode {
   const { jobs } = useShell();
-  const [dismissed, setDismissed] = useState(() => sessionStorage.getItem(dismissedKey));
+  const [dismissed, setDismissed] = useState(() => sessionStorage.getItem(dismissedKey)?.split(" ") ?? []);
   const dismiss = (id: string): void => {
-    sessionStorage.setItem(dismissedKey, id);
-    setDismissed(id);
+    const ids = [...dismissed.filter((old) => jobs.some((job) => job.id === old)), id];
+    sessionStorage.setItem(dismissedKey, ids.join(" "));
+    setDismissed(ids);
   };
-  const lastEnded = jobs.find(({ state }) => state !== "running");
-  const shown = jobs.filter((job) => job.state === "running" || (job === lastEnded && job.id !== dismissed));
+  const shown = shownJobs(jobs, dismissed);
   return (
     <div className="jobs" role="status" aria-label="Actions">
       {shown.map((job) => (

@@ -3,7 +3,10 @@ import type { ForecastCell, ForecastMatrix, ForecastRow } from "@triarch/console
 import { Loaded, Panel } from "../components/panel.tsx";
 import { PagedTable, Search, Table, useSelector, type Column } from "../components/table.tsx";
 import { Badge, Message, ProblemText } from "../components/text.tsx";
+import { timeOfDay } from "../format.ts";
 import { useTopic } from "../live/use-topic.ts";
+
+const unaffectingNamedMax = 20;
 
 export function ForecastView(): ReactNode {
   const selector = useSelector();
@@ -14,8 +17,9 @@ export function ForecastView(): ReactNode {
         <Loaded live={live}>
           {(matrix) => (
             <>
-              <p className="notice neutral">
-                Summary: {matrix.summary}. {matrix.assumption}
+              <p className={`notice ${matrix.isOutdated ? "warning" : "neutral"}`}>
+                {matrix.isOutdated && <strong>The cluster has changed, and a new forecast follows. </strong>}
+                As of {timeOfDay(matrix.atMs)}: {matrix.summary}. {matrix.assumption}
               </p>
               <PagedTable
                 label="Workloads against machines"
@@ -25,6 +29,7 @@ export function ForecastView(): ReactNode {
                 keyOf={({ kind, namespace, name }) => `${kind}/${namespace}/${name}`}
                 empty="No pod runs."
               />
+              <Unaffecting matrix={matrix} />
             </>
           )}
         </Loaded>
@@ -60,10 +65,26 @@ export function ForecastView(): ReactNode {
 }
 
 /** Only the losses that affect a workload of this page get a column. */
-function columnsOf({ losses, workloads }: ForecastMatrix): readonly Column<ForecastRow>[] {
-  const shown = losses.filter(({ title }) => workloads.rows.some(({ cells }) => title in cells));
+function hasColumn(title: string, { workloads }: ForecastMatrix): boolean {
+  return workloads.rows.some(({ cells }) => title in cells);
+}
+
+function Unaffecting({ matrix }: { readonly matrix: ForecastMatrix }): ReactNode {
+  const titles = matrix.losses.map(({ title }) => title).filter((title) => !hasColumn(title, matrix));
+  if (titles.length === 0 || matrix.workloads.rows.length === 0) return undefined;
+  const more = titles.length > unaffectingNamedMax ? `, and ${titles.length - unaffectingNamedMax} more` : "";
+  return (
+    <p className="muted">
+      These losses affect no workload in this table: {titles.slice(0, unaffectingNamedMax).join(", ")}
+      {more}.
+    </p>
+  );
+}
+
+function columnsOf(matrix: ForecastMatrix): readonly Column<ForecastRow>[] {
+  const shown = matrix.losses.filter(({ title }) => hasColumn(title, matrix));
   return [
-    { title: "Name", cell: ({ name }) => <strong>{name}</strong> },
+    { title: "Name", kind: "text", cell: ({ name }) => <strong>{name}</strong> },
     { title: "Namespace", cell: ({ namespace }) => namespace },
     { title: "Kind", cell: ({ kind }) => kind },
     ...shown.map(({ title }): Column<ForecastRow> => ({

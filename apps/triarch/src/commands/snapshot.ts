@@ -7,6 +7,7 @@ import { bytesText, OperationError, printable, renderTable, usageError } from "@
 import type { Platform } from "@triarch/platform";
 import {
   restoreCluster,
+  outcomeLine,
   restoreNamespace,
   snapshotFailure,
   type ClusterRestoreOptions,
@@ -89,7 +90,7 @@ export async function snapshotRestoreCommand(
   const { namespace } = options;
   try {
     if (namespace !== undefined) {
-      const print = ({ label, outcome }: ObjectOutcome): void => platform.console.log(printable(`${label} ${outcome}`));
+      const print = (outcome: ObjectOutcome): void => platform.console.log(printable(outcomeLine(outcome)));
       const progress = terminalProgress(platform);
       const { failed } = await restoreNamespace(file, withNotes(platform, { ...options, namespace, progress }), print, {
         signal,

@@ -22,7 +22,7 @@ export type { ScheduleOptions } from "./snapshots/schedule-flags.ts";
 export { readBackupState, scheduleSnapshots } from "./snapshots/schedule.ts";
 export { restorableCopyOf, restoreText } from "./status/volume-coverage.ts";
 export { callNode, withinSilence } from "./volumes/node-calls.ts";
-export { clusterStatus, describeVolumes, statusReader, type ClusterStatus } from "./status/collect.ts";
+export { clusterStatus, describeVolumes, statusReader, viewerStatus, type ClusterStatus } from "./status/collect.ts";
 export { memberProblems } from "./status/members.ts";
 export { continuousWindow, snapshotLine, type ScheduleReport } from "./backup-state/snapshots.ts";
 export { startProxy, type ProxyEvent } from "./proxy/proxy.ts";
@@ -30,8 +30,6 @@ export { readVirtualIp } from "./status/virtual-ip.ts";
 export { redact } from "./bundle/redact.ts";
 export { readClusterObject, readHosts, type NamedHostStatus } from "./cluster/objects.ts";
 export { cordonNode, drainNode } from "./lifecycle/drain.ts";
-export { componentsAndNodes } from "./status/api-status.ts";
-export { hostProblems } from "./status/host-problems.ts";
 export {
   exportRecoveryKey,
   readRecoveryKey,
@@ -65,4 +63,4 @@ export { promoteVolumes } from "./volumes/promote-volumes.ts";
 export { discardSetAside } from "./volumes/set-aside.ts";
 export { expectFailures, hasNotifier, testNotifications } from "./notify/calls.ts";
 export { runNotifier, type NotifierOptions } from "./notifier/run-notifier.ts";
-export { openReadable } from "./cluster/viewer.ts";
+export { openReadable, viewerOf, type Viewer } from "./cluster/viewer.ts";

@@ -2,6 +2,7 @@
 // requires the same confirmation.
 import { restoreCommand } from "./backup-commands.ts";
 import { commandLine } from "./command-line.ts";
+import type { FixedPoint } from "./points.ts";
 
 export type Action =
   | { readonly kind: "moveLeader"; readonly server: string }
@@ -18,7 +19,7 @@ export type Action =
   | { readonly kind: "drill"; readonly name: string }
   /** `file` is a name in the console's working directory. */
   | { readonly kind: "save"; readonly file: string }
-  | { readonly kind: "restore"; readonly namespace: string; readonly point: string };
+  | { readonly kind: "restore"; readonly namespace: string; readonly point: FixedPoint };
 
 /** What makes a command reach the same cluster and the same backups as the console. */
 export interface CommandContext {

@@ -1,7 +1,8 @@
 export { describeAction, type Action, type CommandContext } from "./actions.ts";
-export { diffCommand, historyCommand, pointOptionsOf, previewCommand } from "./backup-commands.ts";
-export type { PointOptions } from "./backup-commands.ts";
+export { diffCommand, historyCommand, previewCommand } from "./backup-commands.ts";
 export { commandLine } from "./command-line.ts";
+export { typedPoint, type FixedPoint, type Point } from "./points.ts";
+export { shownJobs } from "./shown-jobs.ts";
 export { sessionRejectedCode, socketProtocol } from "./protocol.ts";
 export type { ClientMessage, Problem, ServerMessage, TopicName, Topics } from "./protocol.ts";
 export type * from "./views/backups.ts";

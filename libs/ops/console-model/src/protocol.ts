@@ -1,6 +1,7 @@
 // The WebSocket between the page and `triarch console`. The page subscribes to topics and starts actions. Both ends
 // come from one build, so the protocol has no version.
 import type { Action, CommandContext } from "./actions.ts";
+import type { Point } from "./points.ts";
 import type { Backups, Comparison, ObjectHistory, RestorePreview, VolumeRow } from "./views/backups.ts";
 import type { DrillRun, Drills } from "./views/drills.ts";
 import type { ForecastMatrix } from "./views/forecast.ts";
@@ -26,7 +27,7 @@ export interface Topics {
   nodes: { params: Selection; value: Page<NodeRow> };
   pods: { params: Selection & { namespace: string; node: string }; value: Page<PodRow> };
   rollouts: { params: Selection & { namespace: string }; value: Page<RolloutRow> };
-  events: { params: Selection & { namespace: string }; value: Page<EventRow> };
+  events: { params: Selection & { namespace: string; pod: string }; value: Page<EventRow> };
   logs: { params: { namespace: string; pod: string; container: string }; value: string };
   forecast: { params: Selection; value: ForecastMatrix };
   drills: { params: None; value: Drills };
@@ -34,9 +35,9 @@ export interface Topics {
   drillReport: { params: { job: string }; value: { readonly html: string; readonly json: string } };
   backups: { params: None; value: Backups };
   volumes: { params: Selection; value: Page<VolumeRow> };
-  comparison: { params: { from: string; to: string; namespace: string }; value: Comparison };
+  comparison: { params: { from: Point; to: Point | "now"; namespace: string }; value: Comparison };
   history: { params: { resource: string; name: string; namespace: string }; value: ObjectHistory };
-  preview: { params: { point: string; namespace: string }; value: RestorePreview };
+  preview: { params: { point: Point; namespace: string }; value: RestorePreview };
 }
 
 export type TopicName = keyof Topics;

@@ -103,6 +103,24 @@ t.test("a pod's row has its status, and nothing of its spec", async (t) => {
   t.notMatch(JSON.stringify(row({})), "swordfish");
 });
 
+t.test("a pod's row says why it fails, also in an init container", async (t) => {
+  const spec = { initContainers: [{ name: "migrate" }], containers: [{ name: "web" }] };
+  const state = { waiting: { reason: "CrashLoopBackOff", message: "back-off 10s" } };
+  const lastState = { terminated: { exitCode: 3, reason: "Error" } };
+  const row = (status: object) => podSource.rowOf({ spec, status });
+  t.match(row({ initContainerStatuses: [{ name: "migrate", restartCount: 2, state, lastState }] }).containers, [
+    {
+      name: "migrate",
+      isInit: true,
+      tone: "bad",
+      message: "back-off 10s; the last run ended with exit code 3 (Error)",
+    },
+    { name: "web", isInit: false, state: "Waiting" },
+  ]);
+  const conditions = [{ type: "PodScheduled", status: "False", message: "0/2 nodes are available" }];
+  t.equal(row({ conditions }).message, "0/2 nodes are available");
+});
+
 t.test("pages are sorted, searched and never past the end", async (t) => {
   const rows = Array.from({ length: 120 }, (_, i) => ({ name: `w${120 - i}` }));
   const page = (search: string, number: number) =>
@@ -171,7 +189,7 @@ t.test("a shell reads each word of a command back unchanged", async (t) => {
   t.same(printed.split("\0").slice(0, -1), words);
   const context = { triarchFlags: [], kubectlFlags: [], sourceFlags: [], backups: { location: "/b" } };
   t.equal(
-    diffCommand(context, { from: "10m ago", to: "7", namespace: "" }),
-    "triarch snapshot diff /b --from-time '10m ago' --to-revision 7",
+    diffCommand(context, { from: { kind: "time", atMs: 0 }, to: { kind: "revision", revision: 7 }, namespace: "" }),
+    "triarch snapshot diff /b --from-time 1970-01-01T00:00:00.000Z --to-revision 7",
   );
 });

@@ -6,7 +6,8 @@ export { diffObjects, type FieldChange } from "./inspect/object-diff.ts";
 export { recoverCluster, type RecoveryResult } from "./quorum/recover-cluster.ts";
 export { repairStore, type RepairResult } from "./quorum/repair-store.ts";
 export { restoreCluster, type ClusterRestoreOptions } from "./restore/restore-cluster.ts";
-export { restoreNamespace, type ObjectOutcome } from "./namespace/restore-namespace.ts";
+export { outcomeLine, type ObjectOutcome } from "./namespace/outcome.ts";
+export { restoreNamespace } from "./namespace/restore-namespace.ts";
 export { freeBasePort, startServers } from "./inspect/scratch-cluster.ts";
 export {
   belongsTo,

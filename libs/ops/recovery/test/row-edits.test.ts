@@ -175,7 +175,9 @@ t.test("a namespace's own endpoints come back without the addresses that their p
     live[`/registry/pods/shop/${name}`] as JsonObject | undefined;
   const before = saved(service({ kept: "10.0.0.2", deleted: "10.0.0.3", restarted: "10.0.0.4" }));
   const lines: string[] = [];
-  const after = await withCurrentEndpoints({ get }, before, ({ outcome }) => lines.push(outcome));
+  const after = await withCurrentEndpoints({ get }, before, ({ notes }) =>
+    lines.push(...notes.map(({ text }) => text)),
+  );
   t.strictSame(after, saved(service({ kept: "10.0.0.2" })));
   t.match(lines, [/10.0.0.3, 10.0.0.4/, /10.0.0.3, 10.0.0.4/]);
 });

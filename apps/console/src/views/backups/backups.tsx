@@ -1,5 +1,5 @@
 import { useState, type ReactNode } from "react";
-import type { Action } from "@triarch/console-model";
+import type { Action, Backups } from "@triarch/console-model";
 import { ActionButton } from "../../components/action-dialog.tsx";
 import { Empty, Loaded, Panel } from "../../components/panel.tsx";
 import { Table } from "../../components/table.tsx";
@@ -10,6 +10,7 @@ import { useTopic } from "../../live/use-topic.ts";
 import { hrefOf, useRoute } from "../../route.ts";
 import { Compare } from "./compare.tsx";
 import { ObjectHistory } from "./object-history.tsx";
+import { typedChoice } from "./point-choice.ts";
 import { Restore } from "./restore.tsx";
 import { TimeAxis } from "./time-axis.tsx";
 import { Volumes } from "./volumes.tsx";
@@ -30,7 +31,7 @@ export function BackupsView(): ReactNode {
   const { overview, commands } = useShell();
   const { tab } = useRoute();
   const current = tabs.find(({ path }) => path === tab) ?? tabs[0];
-  const [point, setPoint] = useState("latest");
+  const [choice, choose] = useState(() => typedChoice("latest"));
   const save = (
     <ActionButton action={saveAction} denial={useAdministratorDenial()} isPrimary>
       Save a snapshot
@@ -49,7 +50,7 @@ export function BackupsView(): ReactNode {
               </>
             ) : (
               <>
-                <TimeAxis backups={backups} point={point} onChoose={setPoint} />
+                <TimeAxis backups={backups} point={choice.point} onChoose={choose} />
                 <p className="muted">
                   {[backups.location, overview.value?.backups ?? [], ...backups.notes].flat().join(" · ")}
                 </p>
@@ -67,7 +68,7 @@ export function BackupsView(): ReactNode {
               </a>
             ))}
           </nav>
-          <current.Tab commands={commands} point={point} onChoose={setPoint} />
+          <current.Tab commands={commands} choice={choice} onChoose={choose} />
           <Panel title="Snapshots">
             <div className="bounded">
               <Table
@@ -86,7 +87,31 @@ export function BackupsView(): ReactNode {
           </Panel>
         </>
       )}
+      {live.value && live.value.saved.length > 0 && <Saved saved={live.value.saved} />}
       <Volumes />
     </div>
+  );
+}
+
+function Saved({ saved }: Pick<Backups, "saved">): ReactNode {
+  return (
+    <Panel title="Saved snapshots">
+      <p className="muted">
+        These belong to no schedule. To restore one, pass its file to <code>triarch snapshot restore</code>.
+      </p>
+      <div className="bounded">
+        <Table
+          label="Saved snapshots"
+          rows={saved}
+          keyOf={({ file }) => file}
+          empty=""
+          columns={[
+            { title: "Saved", cell: ({ atMs }) => dateTime(atMs) },
+            { title: "File", kind: "text", cell: ({ file }) => file },
+            { title: "Size", kind: "number", cell: ({ size }) => size },
+          ]}
+        />
+      </div>
+    </Panel>
   );
 }

@@ -1,27 +1,33 @@
 // The difference between two points, or between one and the running cluster.
 import { useState, type ReactNode } from "react";
-import { diffCommand, type CommandContext, type Comparison, type Topics } from "@triarch/console-model";
+import { diffCommand, type CommandContext, type DifferenceRow, type Topics } from "@triarch/console-model";
 import { Loaded, Panel } from "../../components/panel.tsx";
 import { Badge, Command } from "../../components/text.tsx";
 import { useTopic } from "../../live/use-topic.ts";
+import { pointText, typedChoice } from "./point-choice.ts";
 import { Field, FindingsTable, pointHint, QueryForm, type TabProps } from "./query.tsx";
 
 const tones = { added: "good", deleted: "bad", changed: "warning" } as const;
 
-export function Compare({ commands, point, onChoose }: TabProps): ReactNode {
+export function Compare({ commands, choice, onChoose }: TabProps): ReactNode {
   const [to, setTo] = useState("now");
   const [namespace, setNamespace] = useState("");
+  const params: Topics["comparison"]["params"] = {
+    from: choice.point,
+    to: to.trim() === "now" ? "now" : typedChoice(to).point,
+    namespace: namespace.trim(),
+  };
   const fields = (
     <>
-      <Field label="From" hint={pointHint} value={point} onChange={onChoose} />
+      <Field label="From" hint={pointHint} value={choice.text} onChange={(text) => onChoose(typedChoice(text))} />
       <Field label="To" hint="a point, or now" value={to} onChange={setTo} />
       <Field label="Namespace" hint="all" isOptional value={namespace} onChange={setNamespace} />
     </>
   );
   return (
     <Panel title="Compare two points">
-      <QueryForm params={{ from: point, to: to.trim(), namespace: namespace.trim() }} button="Compare" fields={fields}>
-        {(params) => <Differences params={params} commands={commands} />}
+      <QueryForm params={params} button="Compare" fields={fields}>
+        {(submitted) => <Differences params={submitted} commands={commands} />}
       </QueryForm>
     </Panel>
   );
@@ -38,6 +44,9 @@ function Differences({
     <Loaded live={useTopic("comparison", params)}>
       {(findings) => (
         <>
+          <p>
+            From {pointText(findings.from)} to {pointText(findings.to)}:
+          </p>
           <FindingsTable
             label="Differences"
             findings={findings}
@@ -49,14 +58,14 @@ function Differences({
               { title: "Fields", kind: "text", cell: ({ fields }) => <Fields fields={fields} /> },
             ]}
           />
-          <Command text={diffCommand(commands, params)} />
+          <Command text={diffCommand(commands, { ...findings, namespace: params.namespace })} />
         </>
       )}
     </Loaded>
   );
 }
 
-function Fields({ fields }: Pick<Comparison["rows"][number], "fields">): ReactNode {
+function Fields({ fields }: Pick<DifferenceRow, "fields">): ReactNode {
   return fields.map(({ path, before, after }) => (
     <div key={path} className="field-change">
       {path}: <del>{before}</del> → <ins>{after}</ins>

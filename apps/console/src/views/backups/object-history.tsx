@@ -6,6 +6,7 @@ import { Badge, Command } from "../../components/text.tsx";
 import { dateTime } from "../../format.ts";
 import { useTopic } from "../../live/use-topic.ts";
 import { hrefOf } from "../../route.ts";
+import { pickedChoice } from "./point-choice.ts";
 import { Field, FindingsTable, QueryForm, type TabProps } from "./query.tsx";
 
 export function ObjectHistory(props: TabProps): ReactNode {
@@ -61,7 +62,10 @@ function Changes({
                 kind: "actions",
                 cell: ({ restoreRevision, isExact }) =>
                   isExact && (
-                    <a href={hrefOf("backups/restore")} onClick={() => onChoose(String(restoreRevision))}>
+                    <a
+                      href={hrefOf("backups/restore")}
+                      onClick={() => onChoose(pickedChoice({ kind: "revision", revision: restoreRevision }))}
+                    >
                       Use the point before
                     </a>
                   ),

@@ -3,12 +3,13 @@ import { useState, type ReactNode } from "react";
 import type { CommandContext, Findings } from "@triarch/console-model";
 import { Table, type Column } from "../../components/table.tsx";
 import { Message } from "../../components/text.tsx";
+import type { PointChoice } from "./point-choice.ts";
 
 export interface TabProps {
   readonly commands: CommandContext;
   /** Shared by the tabs and the time axis. */
-  readonly point: string;
-  readonly onChoose: (point: string) => void;
+  readonly choice: PointChoice;
+  readonly onChoose: (choice: PointChoice) => void;
 }
 
 export const pointHint = 'a time, "10m ago", a revision, or latest';
@@ -41,12 +42,13 @@ interface QueryFormProps<Params> {
   readonly params: Params;
   readonly button: string;
   readonly fields: ReactNode;
-  /** Shows the result for the parameters that were submitted. Each submission mounts it again. */
+  /** Shows the result for the parameters that were submitted. Each submission mounts it again, and an edit removes it. */
   readonly children: (params: Params) => ReactNode;
 }
 
 export function QueryForm<Params>({ params, button, fields, children }: QueryFormProps<Params>): ReactNode {
   const [submitted, setSubmitted] = useState<{ readonly params: Params; readonly count: number }>();
+  if (submitted !== undefined && JSON.stringify(submitted.params) !== JSON.stringify(params)) setSubmitted(undefined);
   return (
     <>
       <form

@@ -1,19 +1,32 @@
 // Restores a namespace. The button appears only below a preview, and restores the point that the preview read.
 import { useState, type ReactNode } from "react";
-import { previewCommand, type CommandContext, type Topics } from "@triarch/console-model";
+import {
+  previewCommand,
+  type CommandContext,
+  type PreviewRow,
+  type RestorePreview,
+  type Topics,
+} from "@triarch/console-model";
 import { ActionButton } from "../../components/action-dialog.tsx";
 import { Loaded, Panel } from "../../components/panel.tsx";
-import { Badge, Command } from "../../components/text.tsx";
-import { useAdministratorDenial } from "../../live/shell-context.ts";
+import { Badge, Command, Message } from "../../components/text.tsx";
+import { counted } from "../../format.ts";
+import { useAdministratorDenial, useShell } from "../../live/shell-context.ts";
 import { useTopic } from "../../live/use-topic.ts";
+import { pointText, typedChoice } from "./point-choice.ts";
 import { Field, FindingsTable, pointHint, QueryForm, type TabProps } from "./query.tsx";
 
-export function Restore({ commands, point, onChoose }: TabProps): ReactNode {
+export function Restore({ commands, choice, onChoose }: TabProps): ReactNode {
   const [namespace, setNamespace] = useState("");
   const fields = (
     <>
       <Field label="Namespace" hint="" value={namespace} onChange={setNamespace} />
-      <Field label="As it was at" hint={pointHint} value={point} onChange={onChoose} />
+      <Field
+        label="As it was at"
+        hint={pointHint}
+        value={choice.text}
+        onChange={(text) => onChoose(typedChoice(text))}
+      />
     </>
   );
   return (
@@ -22,7 +35,7 @@ export function Restore({ commands, point, onChoose }: TabProps): ReactNode {
         Choose a point before its deletion began. The history of the resource <code>namespace</code> shows when that
         was.
       </p>
-      <QueryForm params={{ namespace: namespace.trim(), point }} button="Preview" fields={fields}>
+      <QueryForm params={{ namespace: namespace.trim(), point: choice.point }} button="Preview" fields={fields}>
         {(params) => <Preview params={params} commands={commands} />}
       </QueryForm>
     </Panel>
@@ -36,34 +49,59 @@ function Preview({
   readonly params: Topics["preview"]["params"];
   readonly commands: CommandContext;
 }): ReactNode {
-  const denial = useAdministratorDenial();
   const { namespace } = params;
+  const live = useTopic("preview", params);
+  const last = useShell().jobs.find(({ action }) => action.kind === "restore" && action.namespace === namespace);
+  const [endedBefore] = useState(last?.state === "running" ? undefined : last?.id);
+  const denial = useAdministratorDenial() ?? (last?.state === "running" ? "It is being restored" : undefined);
+  if (last?.state === "succeeded" && last.id !== endedBefore)
+    return <p className="notice good">{namespace} is restored. Another preview shows its present state.</p>;
+  // A restore that did not finish may have work left on objects that exist.
+  const isUnfinished = last !== undefined && last.state !== "succeeded";
   return (
-    <Loaded live={useTopic("preview", params)}>
+    <Loaded live={live}>
       {(preview) => (
         <>
+          <Summary preview={preview} />
           <FindingsTable
             label="Preview"
             findings={preview}
             empty=""
             columns={[
-              { title: "Object", cell: ({ label }) => label },
-              { title: "Outcome", kind: "text", cell: ({ outcome }) => <Outcome outcome={outcome} /> },
+              { title: "Object", kind: "text", cell: ({ label }) => label },
+              { title: "Outcome", kind: "text", cell: (row) => <Outcome row={row} /> },
             ]}
           />
           <Command text={previewCommand(commands, preview.point, namespace)} />
-          <div className="buttons">
-            <ActionButton action={{ kind: "restore", namespace, point: preview.point }} denial={denial} isPrimary>
-              {`Restore ${namespace}`}
-            </ActionButton>
-          </div>
+          {(preview.missingCount > 0 || preview.warningCount > 0 || isUnfinished) && (
+            <div className="buttons">
+              <ActionButton action={{ kind: "restore", namespace, point: preview.point }} denial={denial} isPrimary>
+                {`Restore ${namespace}`}
+              </ActionButton>
+            </div>
+          )}
         </>
       )}
     </Loaded>
   );
 }
 
-function Outcome({ outcome }: { readonly outcome: string }): ReactNode {
-  if (outcome.startsWith("created")) return <Badge tone="good">will be created</Badge>;
-  return <span className="muted">{outcome}</span>;
+function Summary({ preview: { point, missingCount, warningCount } }: { readonly preview: RestorePreview }): ReactNode {
+  return (
+    <p className={`notice ${warningCount > 0 ? "warning" : "neutral"}`}>
+      As of {pointText(point)}:{" "}
+      {missingCount === 0 ? "no object is missing" : `${counted(missingCount, "object")} will be created`}.
+      {warningCount > 0 && (
+        <strong> {counted(warningCount, "object")} may not come back as in the backup. Read the first rows.</strong>
+      )}
+    </p>
+  );
+}
+
+function Outcome({ row: { outcome, tone, notes } }: { readonly row: PreviewRow }): ReactNode {
+  return (
+    <>
+      <Badge tone={tone}>{outcome}</Badge> <Message text={notes.join("; ")} />
+    </>
+  );
 }

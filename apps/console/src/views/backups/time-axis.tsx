@@ -1,13 +1,14 @@
 // The restorable windows and the snapshots on one axis. A slider over it chooses a point.
 import type { ReactNode } from "react";
 import { scaleTime } from "d3-scale";
-import type { Backups } from "@triarch/console-model";
-import { dateTime, timeOfDay } from "../../format.ts";
+import type { Backups, Point } from "@triarch/console-model";
+import { dateTime, timeOfDay, zonedDateTime } from "../../format.ts";
+import { pickedChoice, type PointChoice } from "./point-choice.ts";
 
 interface TimeAxisProps {
   readonly backups: Backups;
-  readonly point: string;
-  readonly onChoose: (point: string) => void;
+  readonly point: Point;
+  readonly onChoose: (choice: PointChoice) => void;
 }
 
 const dayMs = 86_400_000;
@@ -16,8 +17,7 @@ export function TimeAxis({ backups: { windows, snapshots }, point, onChoose }: T
   const fromMs = Math.min(...windows.map((window) => window.fromMs));
   const untilMs = Math.max(fromMs + 1_000, ...windows.map((window) => window.untilMs));
   const x = scaleTime([fromMs, untilMs], [0, 100]);
-  const typedMs = /^\d{4}-/.test(point) ? Date.parse(point) : NaN;
-  const chosenMs = Number.isNaN(typedMs) ? untilMs : typedMs;
+  const chosenMs = sliderTimeMs(point) ?? untilMs;
   const [firstSecond, lastSecond] = [Math.ceil(fromMs / 1_000), Math.floor(untilMs / 1_000)];
   const label = (atMs: number): string => (untilMs - fromMs > dayMs ? dateTime(atMs).slice(5, 16) : timeOfDay(atMs));
   return (
@@ -37,11 +37,11 @@ export function TimeAxis({ backups: { windows, snapshots }, point, onChoose }: T
         <input
           type="range"
           aria-label="Point in time"
-          aria-valuetext={dateTime(chosenMs)}
+          aria-valuetext={zonedDateTime(chosenMs)}
           min={firstSecond}
           max={Math.max(firstSecond, lastSecond)}
           value={Math.round(chosenMs / 1_000)}
-          onChange={({ target }) => onChoose(dateTime(target.valueAsNumber * 1_000))}
+          onChange={({ target }) => onChoose(pickedChoice({ kind: "time", atMs: target.valueAsNumber * 1_000 }))}
         />
       </div>
       <div className="ticks">
@@ -59,9 +59,15 @@ export function TimeAxis({ backups: { windows, snapshots }, point, onChoose }: T
           <i className="snapshot" /> snapshot
         </span>
         <span>
-          {dateTime(fromMs)} to {dateTime(untilMs)}
+          {dateTime(fromMs)} to {zonedDateTime(untilMs)}
         </span>
       </p>
     </div>
   );
+}
+
+/** For typed text this only places the slider. The console reads the text itself. */
+function sliderTimeMs(point: Point): number | undefined {
+  if (point.kind === "time") return point.atMs;
+  return point.kind === "typed" && /^\d{4}-/.test(point.text) ? Date.parse(point.text) || undefined : undefined;
 }

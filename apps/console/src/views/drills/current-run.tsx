@@ -18,6 +18,8 @@ export function CurrentRun({ run }: { readonly run: DrillRun }): ReactNode {
       <Download run={run} format="html" />
       <Download run={run} format="json" />
     </>
+  ) : run.isStopped ? (
+    <Badge tone="neutral">stopped</Badge>
   ) : (
     isRunning && <Badge tone="accent">running</Badge>
   );

@@ -14,12 +14,17 @@ const roleTones = {
   learner: "neutral",
   "no leader": "warning",
   "not ready": "warning",
+  "not checked": "neutral",
   unreachable: "bad",
 } as const;
 /** Past this, one square represents several nodes. */
 const squaresMax = 200;
 
-export function Diagram({ overview: { servers, workers, isAvailable } }: { readonly overview: Overview }): ReactNode {
+export function Diagram({
+  overview: { servers, workers, isAvailable, isStopped },
+}: {
+  readonly overview: Overview;
+}): ReactNode {
   const leader = servers.find(({ role }) => role === "leader");
   return (
     <div className={isAvailable ? "diagram" : "diagram down"}>
@@ -44,7 +49,7 @@ export function Diagram({ overview: { servers, workers, isAvailable } }: { reado
           </div>
         ))}
       </div>
-      <Nodes workers={workers} isAvailable={isAvailable} />
+      <Nodes workers={workers} isAvailable={isAvailable} isStopped={isStopped} />
     </div>
   );
 }
@@ -71,7 +76,7 @@ function Server({ server, isAvailable }: { readonly server: ServerCard; readonly
         {maintenance !== undefined && <Badge tone="warning">maintenance: {maintenance}</Badge>}
       </div>
       <div className="tools">
-        {role === "follower" && (
+        {role === "follower" && maintenance === undefined && (
           <ActionButton action={{ kind: "moveLeader", server: name }} denial={denial} subject={name}>
             Make leader
           </ActionButton>
@@ -88,11 +93,18 @@ function Server({ server, isAvailable }: { readonly server: ServerCard; readonly
   );
 }
 
-function Nodes({ workers, isAvailable }: Pick<Overview, "workers" | "isAvailable">): ReactNode {
+function Nodes({
+  workers,
+  isAvailable,
+  isStopped,
+}: Pick<Overview, "workers" | "isAvailable" | "isStopped">): ReactNode {
+  if (isStopped) return <p className="workers muted">The nodes are stopped with the cluster.</p>;
   if (workers === undefined)
     return (
       <p className="workers muted">
-        {isAvailable ? "The nodes cannot be read." : "The state of the nodes is unknown. They keep their pods running."}
+        {isAvailable
+          ? "The nodes cannot be read."
+          : "The state of the nodes is unknown. A node that is up keeps its pods running."}
       </p>
     );
   const { ready, notReady } = workers;

@@ -36,13 +36,14 @@ export function OverviewView(): ReactNode {
 }
 
 function Verdict({
-  overview: { tone, headline, nextSteps, backups, volumes },
+  overview: { tone, headline, nextSteps, backups, volumes, unknown },
 }: {
   readonly overview: Overview;
 }): ReactNode {
   return (
     <div className={`verdict ${tone}`}>
       <h1 aria-live="polite">{headline}</h1>
+      {unknown.length > 0 && <p className="muted">Not checked: {unknown.join("; ")}.</p>}
       {backups !== undefined && (
         <p className="muted">
           <a href={hrefOf("backups")}>Backups</a>: {backups}

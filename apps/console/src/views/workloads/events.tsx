@@ -8,7 +8,7 @@ import { useNow, useTopic } from "../../live/use-topic.ts";
 
 export function Events({ namespace }: { readonly namespace: string }): ReactNode {
   const selector = useSelector();
-  const live = useTopic("events", { ...selector.selection, namespace });
+  const live = useTopic("events", { ...selector.selection, namespace, pod: "" });
   const nowMs = useNow();
   const columns: readonly Column<EventRow>[] = [
     { title: "Age", kind: "number", cell: ({ atMs }) => roughDuration(nowMs - atMs) },
@@ -17,7 +17,7 @@ export function Events({ namespace }: { readonly namespace: string }): ReactNode
       cell: ({ isWarning, reason }) => <Badge tone={isWarning ? "warning" : "neutral"}>{reason}</Badge>,
     },
     { title: "Namespace", cell: (event) => event.namespace },
-    { title: "Object", cell: ({ object }) => object },
+    { title: "Object", kind: "text", cell: ({ object }) => object },
     {
       title: "Message",
       kind: "text",

@@ -1,4 +1,4 @@
-// One pod's labels and live logs.
+// One pod's state, events, labels and live logs.
 import { useLayoutEffect, useRef, useState, type ReactNode } from "react";
 import { commandLine, type PodRow } from "@triarch/console-model";
 import { Dialog } from "../../components/dialog.tsx";
@@ -6,17 +6,20 @@ import { Empty, Loaded } from "../../components/panel.tsx";
 import { Command } from "../../components/text.tsx";
 import { useShell } from "../../live/shell-context.ts";
 import { useTopic } from "../../live/use-topic.ts";
+import { PodCauses } from "./pod-causes.tsx";
 
 /** The log follows its end while the reader is this close to it. */
 const followDistancePx = 40;
 
 export function PodDialog({ pod, onClose }: { readonly pod: PodRow; readonly onClose: () => void }): ReactNode {
   const { namespace, name, labels, containers } = pod;
-  const [container, setContainer] = useState(containers[0] ?? "");
+  const first = containers.find(({ tone }) => tone === "bad") ?? containers.find(({ isInit }) => !isInit);
+  const [container, setContainer] = useState(first?.name ?? "");
   const live = useTopic("logs", { namespace, pod: name, container });
   const flags = useShell().commands?.kubectlFlags ?? [];
   return (
     <Dialog title={`${namespace}/${name}`} isWide onClose={onClose}>
+      <PodCauses pod={pod} />
       <ul className="chips" aria-label="Labels">
         {labels.map((label) => (
           <li key={label} className="chip">
@@ -29,7 +32,9 @@ export function PodDialog({ pod, onClose }: { readonly pod: PodRow; readonly onC
           Container
           <select value={container} onChange={({ target }) => setContainer(target.value)}>
             {containers.map((choice) => (
-              <option key={choice}>{choice}</option>
+              <option key={choice.name} value={choice.name}>
+                {choice.isInit ? `${choice.name} (init)` : choice.name}
+              </option>
             ))}
           </select>
         </label>

@@ -11,10 +11,12 @@ export function Pods({ namespace, node }: { readonly namespace: string; readonly
   const selector = useSelector();
   const live = useTopic("pods", { ...selector.selection, namespace, node });
   const [opened, open] = useState<PodRow>();
+  const current = live.value?.rows.find((pod) => pod.namespace === opened?.namespace && pod.name === opened.name);
   const nowMs = useNow();
   const columns: readonly Column<PodRow>[] = [
     {
       title: "Pod",
+      kind: "text",
       cell: (pod) => (
         <button className="link" onClick={() => open(pod)}>
           {pod.name}
@@ -27,7 +29,8 @@ export function Pods({ namespace, node }: { readonly namespace: string; readonly
     {
       title: "Ready",
       kind: "number",
-      cell: ({ readyContainers, containers }) => `${readyContainers}/${containers.length}`,
+      cell: ({ readyContainers, containers }) =>
+        `${readyContainers}/${containers.filter(({ isInit }) => !isInit).length}`,
     },
     { title: "Restarts", kind: "number", cell: ({ restarts }) => restarts },
     { title: "Age", kind: "number", cell: ({ createdAtMs }) => roughDuration(nowMs - createdAtMs) },
@@ -49,7 +52,7 @@ export function Pods({ namespace, node }: { readonly namespace: string; readonly
       {live.problem?.code === "forbidden" && namespace === "" && (
         <p className="muted">If you have access to one namespace, enter it above.</p>
       )}
-      {opened && <PodDialog pod={opened} onClose={() => open(undefined)} />}
+      {opened && <PodDialog pod={current ?? opened} onClose={() => open(undefined)} />}
     </Panel>
   );
 }

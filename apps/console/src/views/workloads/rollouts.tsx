@@ -14,7 +14,7 @@ export function Rollouts({ namespace }: { readonly namespace: string }): ReactNo
   const live = useTopic("rollouts", { ...selector.selection, namespace });
   const mayScale = useTopic("permissions", { namespace }).value?.mayScale === true;
   const columns: readonly Column<RolloutRow>[] = [
-    { title: "Name", cell: ({ name }) => <strong>{name}</strong> },
+    { title: "Name", kind: "text", cell: ({ name }) => <strong>{name}</strong> },
     { title: "Namespace", cell: (row) => row.namespace },
     { title: "Kind", cell: ({ resource }) => kinds[resource] },
     { title: "Status", cell: ({ status }) => <Badge tone={tones[status]}>{status}</Badge> },

@@ -42,7 +42,7 @@ export async function openReadable(
   }
 }
 
-async function viewerOf(kubeconfig: string, { platform }: WithPlatform): Promise<Viewer> {
+export async function viewerOf(kubeconfig: string, { platform }: WithPlatform): Promise<Viewer> {
   const access = await loadKubeconfig(kubeconfig, { platform });
   const clientOf = (servers: readonly string[], userAgent: string, requestTimeoutMs: number) =>
     createKubeClient(

@@ -1,10 +1,12 @@
 // Cordons and drains a node with the caller's own permissions, and waits until its volumes have followed their pods.
 import { describeRemaining, hasStatus, NodeDrain } from "@triarch/cluster-api";
-import { resourceRefs, type KubeClient } from "@triarch/client";
+import { ApiError, resourceRefs, type KubeClient } from "@triarch/client";
 import { durationText, OperationError } from "@triarch/reporting";
 import type { WithPlatform } from "@triarch/platform";
 import { BlockedWatch } from "./blocked-watch.ts";
 import type { MaintenanceOptions } from "./maintenance.ts";
+
+type Remaining = Parameters<typeof describeRemaining>[0][number];
 
 const retryIntervalMs = 1_000;
 
@@ -36,7 +38,7 @@ export async function drainNode(
       const failed = pods.find(({ reason, error }) => reason === "failed" && !hasStatus(error, 409));
       if (failed !== undefined) throw failed.error;
       if (pods.length === 0) return;
-      const remaining = describeRemaining(pods);
+      const remaining = describeRemaining(pods.map(withBudgetName));
       if (watch.hasLasted(pods.some(({ reason }) => reason === "blocked")))
         throw new OperationError("rejected", `${name} is cordoned, and cannot be drained: ${remaining}`, { remedy });
       if (platform.clock.monotonicMs() > deadlineMs)
@@ -47,4 +49,11 @@ export async function drainNode(
       await platform.timers.sleep(retryIntervalMs, { signal });
     }
   });
+}
+
+/** The message of a rejected eviction is the same for every budget. Only its causes name the budget. */
+function withBudgetName(pod: Remaining): Remaining {
+  const causes = pod.error instanceof ApiError ? pod.error.status.details?.causes : undefined;
+  const message = causes?.find(({ reason }) => reason === "DisruptionBudget")?.message;
+  return message === undefined ? pod : { ...pod, message };
 }

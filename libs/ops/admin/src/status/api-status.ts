@@ -19,7 +19,7 @@ import {
   type GuardRecord,
 } from "@triarch/failover";
 import { lifecycleProgress, type LifecycleProgress, type RolloutStatus, type RotationProgress } from "@triarch/plans";
-import type { Platform, WithPlatform } from "@triarch/platform";
+import type { Platform } from "@triarch/platform";
 import { readClusterObject, readHosts, type NamedHostStatus } from "../cluster/objects.ts";
 import { droppedRotation } from "../cluster/rotation-turn.ts";
 import type { StatusProblem } from "../cluster/problem.ts";
@@ -160,15 +160,6 @@ export async function readOwnNode(platform: Platform, client: KubeClient, name: 
     client.get<Lease>(resourceRefs.leases, { namespace: "kube-node-lease", name }),
   ]);
   return { components: [], nodes: [nodeStatus(platform, node, lease)], agents: [], rollout: undefined };
-}
-
-/** The holders of the components' Leases, and every node. */
-export async function componentsAndNodes(
-  client: KubeClient,
-  { platform }: WithPlatform,
-): Promise<Pick<ApiStatus, "components" | "nodes">> {
-  const { components, nodes } = await readLeasesAndNodes(platform, client, listNodes(client));
-  return { components, nodes };
 }
 
 async function listNodes(client: KubeClient): Promise<readonly Node[]> {

@@ -160,7 +160,7 @@ export function describeVolumes(
   return volumes === undefined ? [] : volumeLines(volumes, key, nowMs);
 }
 
-async function viewerStatus(viewer: Viewer): Promise<ClusterStatus> {
+export async function viewerStatus(viewer: Viewer): Promise<ClusterStatus> {
   const { api, members, ...found } = await readViewerFacts(viewer);
   const volumes = api?.backup?.volumes;
   const facts = {

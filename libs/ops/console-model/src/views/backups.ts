@@ -1,3 +1,6 @@
+import type { FixedPoint } from "../points.ts";
+import type { Tone } from "./page.ts";
+
 export interface Backups {
   readonly location: string;
   /** Newest first, like `snapshots`. */
@@ -9,6 +12,8 @@ export interface Backups {
     readonly revision: number;
     readonly size: string;
   }[];
+  /** The snapshots in the console's working directory, which belong to no schedule. Newest first. */
+  readonly saved: readonly { readonly file: string; readonly atMs: number; readonly size: string }[];
   readonly notes: readonly string[];
 }
 
@@ -19,14 +24,20 @@ export interface Findings<Row> {
   readonly notes: readonly string[];
 }
 
-export type Comparison = Findings<{
+export interface Comparison extends Findings<DifferenceRow> {
+  /** The points that were read. */
+  readonly from: FixedPoint;
+  readonly to: FixedPoint | "now";
+}
+
+export interface DifferenceRow {
   readonly change: "added" | "deleted" | "changed";
   readonly resource: string;
   readonly namespace: string;
   readonly name: string;
   /** Shortened JSON. The values of a Secret are hidden. */
   readonly fields: readonly { readonly path: string; readonly before: string; readonly after: string }[];
-}>;
+}
 
 /** Newest first. */
 export type ObjectHistory = Findings<{
@@ -41,9 +52,21 @@ export type ObjectHistory = Findings<{
   readonly fields: readonly string[];
 }>;
 
-export interface RestorePreview extends Findings<{ readonly label: string; readonly outcome: string }> {
-  /** The point that was read, in a form that does not move as time passes. */
-  readonly point: string;
+/** The rows with a warning come first, so that the limit on rows hides none. */
+export interface RestorePreview extends Findings<PreviewRow> {
+  /** The point that was read. */
+  readonly point: FixedPoint;
+  /** Both count the omitted rows too. */
+  readonly missingCount: number;
+  readonly warningCount: number;
+}
+
+export interface PreviewRow {
+  readonly label: string;
+  readonly outcome: string;
+  /** `good` only if the object comes back as it was. */
+  readonly tone: Tone;
+  readonly notes: readonly string[];
 }
 
 export interface VolumeRow {

@@ -30,6 +30,8 @@ export interface DrillRun {
   readonly job: string;
   readonly name: string;
   readonly timeline: Timeline;
+  /** A stopped run has no report, because its checks say nothing about the cluster. */
+  readonly isStopped: boolean;
   readonly report?: DrillOutcome | undefined;
 }
 

@@ -23,6 +23,10 @@ export interface ClaimLossRow {
 }
 
 export interface ForecastMatrix {
+  /** When the cluster was read. */
+  readonly atMs: number;
+  /** A node or a pod has changed since then. */
+  readonly isOutdated: boolean;
   readonly summary: string;
   /** A sentence, or empty. */
   readonly assumption: string;

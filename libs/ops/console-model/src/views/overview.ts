@@ -4,6 +4,8 @@ import type { Tone } from "./page.ts";
 export interface Overview {
   readonly isAdministrator: boolean;
   readonly isAvailable: boolean;
+  /** A local cluster of which no process runs, so its nodes are down too. */
+  readonly isStopped: boolean;
   readonly tone: Tone;
   readonly headline: string;
   /** What to type while the cluster is not available, the safest first. */
@@ -13,6 +15,8 @@ export interface Overview {
   readonly workers?: { readonly ready: number; readonly notReady: number } | undefined;
   readonly problems: readonly Problem[];
   readonly problemsOmitted: number;
+  /** What was not checked, as in `triarch status`. */
+  readonly unknown: readonly string[];
   /** What the loss of all servers would cost. */
   readonly backupRisks: readonly Problem[];
   /** One line, if there have ever been backups. */
@@ -24,8 +28,12 @@ export interface Overview {
 export interface ServerCard {
   readonly name: string;
   readonly address: string;
-  /** `serving` and `not ready` are all that a user may learn who cannot read the Host objects. */
-  readonly role: "leader" | "follower" | "learner" | "no leader" | "unreachable" | "serving" | "not ready";
+  /**
+   * `serving` and `not ready` are all that a user may learn who cannot read the Host objects. `not checked` is for one who
+   * can, but reaches the servers only through a load balancer.
+   */
+  readonly role:
+    "leader" | "follower" | "learner" | "no leader" | "unreachable" | "serving" | "not ready" | "not checked";
   readonly zone: string;
   /** Known only to an administrator. */
   readonly log?: { readonly term: number; readonly lag: number } | undefined;

@@ -23,12 +23,25 @@ export interface PodRow {
   readonly node: string;
   readonly status: string;
   readonly tone: Tone;
+  /** Why it is not scheduled, or has failed. Empty if its containers have the cause. */
+  readonly message: string;
   readonly readyContainers: number;
-  readonly containers: readonly string[];
+  /** The init containers come first. */
+  readonly containers: readonly ContainerRow[];
   readonly restarts: number;
   readonly createdAtMs: number;
   /** As `key=value`. */
   readonly labels: readonly string[];
+}
+
+export interface ContainerRow {
+  readonly name: string;
+  readonly isInit: boolean;
+  readonly state: string;
+  readonly tone: Tone;
+  /** Why it waits, and how it last exited. */
+  readonly message: string;
+  readonly restarts: number;
 }
 
 export interface RolloutRow {

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import type { Action } from "@triarch/console-model";
-import { name, text } from "../cluster/schemas.ts";
+import { fixedPoint, name, text } from "../cluster/schemas.ts";
 
 const replicasMax = 100_000;
 
@@ -21,5 +21,5 @@ export const actionSchema: z.ZodType<Action> = z.discriminatedUnion("kind", [
     kind: z.literal("save"),
     file: text.regex(/^\w[\w.-]*\.db$/, "use a file name that ends in .db, without a folder"),
   }),
-  z.object({ kind: z.literal("restore"), namespace: name, point: text }),
+  z.object({ kind: z.literal("restore"), namespace: name, point: fixedPoint }),
 ]);

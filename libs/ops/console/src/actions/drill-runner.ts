@@ -4,13 +4,14 @@ import type { DrillOutcome, DrillRun } from "@triarch/console-model";
 import { figureRows, prepareDrills, requireDrill, type DrillReport, type Evidence } from "@triarch/drill";
 import { OperationError } from "@triarch/reporting";
 import type { ConsoleSettings } from "../cluster/settings.ts";
-import type { JobContext } from "./jobs.ts";
+import type { JobContext, JobResult } from "./jobs.ts";
 import { timelineOf } from "./timeline.ts";
 
 interface Run {
   readonly job: string;
   readonly name: string;
   isRunning: boolean;
+  isStopped: boolean;
   evidence?: Evidence;
   report?: DrillReport;
 }
@@ -20,11 +21,11 @@ export class DrillRunner {
 
   current(): DrillRun | undefined {
     if (this.#last === undefined) return undefined;
-    const { job, name, evidence, report } = this.#last;
+    const { job, name, isStopped, evidence, report } = this.#last;
     const timeline = evidence
       ? timelineOf(evidence, evidence.endedAtMs || systemClock.nowMs())
       : { untilMs: 0, lanes: [], intervals: [] };
-    return { job, name, timeline, report: report && outcomeOf(report) };
+    return { job, name, timeline, isStopped, report: report && outcomeOf(report) };
   }
 
   reportOf(job: string): DrillReport {
@@ -32,13 +33,17 @@ export class DrillRunner {
     throw new OperationError("notFound", "the console keeps only the report of its last drill");
   }
 
-  async run(name: string, { target, backups }: ConsoleSettings, { id, progress, signal }: JobContext): Promise<string> {
+  async run(
+    name: string,
+    { target, backups }: ConsoleSettings,
+    { id, progress, signal }: JobContext,
+  ): Promise<JobResult> {
     requireDrill(name);
     if (this.#last?.isRunning === true)
       throw new OperationError("alreadyRunning", `the drill ${this.#last.name} is running`, {
         remedy: "wait for it, or stop it",
       });
-    const run: Run = { job: id, name, isRunning: true };
+    const run: Run = { job: id, name, isRunning: true, isStopped: false };
     this.#last = run;
     try {
       const key = backups.keyFile === undefined ? {} : { keyFile: backups.keyFile };
@@ -48,16 +53,18 @@ export class DrillRunner {
         { ...target, ...key, yes: true, hold: "3s" },
         { progress, signal, observe },
       );
-      for await (const report of reports) run.report = report;
+      for await (const report of reports) if (!signal.aborted) run.report = report;
     } finally {
       run.isRunning = false;
+      run.isStopped = signal.aborted && run.report === undefined;
     }
-    signal.throwIfAborted();
+    if (run.isStopped) signal.throwIfAborted();
     if (run.report?.result === "passed") return "It passed.";
     const reasons = (run.report?.checks ?? []).filter(({ result }) => result === run.report?.result);
+    if (run.report?.result === "skipped") return { skipped: reasons.map(({ detail }) => detail).join("; ") };
     throw new OperationError(
       "rejected",
-      `${run.report?.result}: ${reasons.map(({ name, detail }) => `${name} (${detail})`).join("; ")}`,
+      `failed: ${reasons.map(({ name, detail }) => `${name} (${detail})`).join("; ")}`,
     );
   }
 }

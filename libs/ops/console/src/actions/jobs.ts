@@ -11,6 +11,11 @@ export interface JobContext {
   readonly signal: AbortSignal;
 }
 
+/** The outcome as a sentence, or why nothing was done. */
+export type JobResult = string | { readonly skipped: string };
+
+type Work = (context: JobContext) => Promise<JobResult>;
+
 interface Entry {
   job: Job;
   readonly stop: AbortController;
@@ -18,23 +23,21 @@ interface Entry {
 }
 
 const runningMax = 8;
-/** The oldest one that has ended is dropped. */
+/** The oldest one that has ended is dropped, and a failure only if there is no other. */
 const jobsMax = 20;
 const notesMax = 20;
 
 export class Jobs {
   /** Newest first. */
   #entries: readonly Entry[] = [];
+  #endedCount = 0;
 
   list(): readonly Job[] {
     return this.#entries.map(({ job }) => job);
   }
 
-  /**
-   * @param work returns the outcome as a sentence
-   * @returns the id
-   */
-  start({ title, command }: Pick<Job, "title" | "command">, work: (context: JobContext) => Promise<string>): string {
+  /** @returns the id */
+  start({ action, title, command }: Pick<Job, "action" | "title" | "command">, work: Work): string {
     const running = this.list().filter(({ state }) => state === "running");
     if (running.some((job) => job.command === command))
       throw new OperationError("alreadyRunning", "this action is already running");
@@ -42,12 +45,13 @@ export class Jobs {
       throw new OperationError("unavailable", `${runningMax} actions are running`, {
         remedy: "wait for one, or stop it",
       });
-    const job: Job = { id: randomUUID(), title, command, state: "running", summary: "", notes: [] };
+    const job: Job = { id: randomUUID(), action, title, command, state: "running", summary: "", notes: [] };
     const entry: Entry = { job, stop: new AbortController(), ended: Promise.resolve() };
-    const dropped =
-      this.#entries.length < jobsMax ? undefined : this.#entries.findLast((old) => old.job.state !== "running");
+    const ended = this.#entries.filter((old) => old.job.state !== "running");
+    const oldest = ended.findLast((old) => old.job.state !== "failed") ?? ended.at(-1);
+    const dropped = this.#entries.length < jobsMax ? undefined : oldest;
     this.#entries = [entry, ...this.#entries.filter((old) => old !== dropped)];
-    entry.ended = run(entry, work);
+    entry.ended = run(entry, work, () => ++this.#endedCount);
     return job.id;
   }
 
@@ -62,7 +66,7 @@ export class Jobs {
   }
 }
 
-async function run(entry: Entry, work: (context: JobContext) => Promise<string>): Promise<void> {
+async function run(entry: Entry, work: Work, nextEndOrder: () => number): Promise<void> {
   const { signal } = entry.stop;
   const update = (change: Partial<Job>): void => void (entry.job = { ...entry.job, ...change });
   const progress: Progress = {
@@ -73,11 +77,17 @@ async function run(entry: Entry, work: (context: JobContext) => Promise<string>)
     note: (text) => update({ notes: [...entry.job.notes, text].slice(-notesMax) }),
   };
   try {
-    update({ state: "succeeded", summary: await work({ id: entry.job.id, progress, signal }) });
+    const result = await work({ id: entry.job.id, progress, signal });
+    update(
+      typeof result === "string"
+        ? { state: "succeeded", summary: result }
+        : { state: "skipped", summary: result.skipped },
+    );
   } catch (error) {
     update(
       signal.aborted ? { state: "stopped", summary: "" } : { state: "failed", summary: "", problem: problemOf(error) },
     );
   }
+  update({ endOrder: nextEndOrder() });
   entry.stop.abort();
 }

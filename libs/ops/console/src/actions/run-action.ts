@@ -12,26 +12,30 @@ import {
 } from "@triarch/admin";
 import { assertNever } from "@triarch/base";
 import { resourceRefs } from "@triarch/client";
-import { pointOptionsOf, type Action } from "@triarch/console-model";
+import type { Action } from "@triarch/console-model";
 import { bytesText, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import { restoreNamespace, type ObjectOutcome } from "@triarch/recovery";
+import { rethrowForPage } from "../cluster/backup-failure.ts";
 import { findBackups } from "../cluster/backup-source.ts";
 import type { Connection } from "../cluster/connection.ts";
+import { pointOptionsOf } from "../cluster/points.ts";
+import { countBroughtBack, resultNotesOf } from "../cluster/restore-outcomes.ts";
+import type { SavedSnapshots } from "../cluster/saved-snapshots.ts";
 import type { ConsoleSettings } from "../cluster/settings.ts";
 import type { DrillRunner } from "./drill-runner.ts";
-import type { JobContext } from "./jobs.ts";
+import type { JobContext, JobResult } from "./jobs.ts";
 
 export interface ActionContext extends JobContext {
   readonly connection: Connection;
   readonly settings: ConsoleSettings;
   readonly drills: DrillRunner;
+  readonly saved: SavedSnapshots;
 }
 
 const drainTimeoutMs = 600_000;
 
-/** @returns the outcome as a sentence */
-export async function runAction(action: Action, context: ActionContext): Promise<string> {
+export async function runAction(action: Action, context: ActionContext): Promise<JobResult> {
   const { connection, progress, signal } = context;
   const waiting = { timeoutMs: drainTimeoutMs, progress, signal };
   switch (action.kind) {
@@ -59,7 +63,7 @@ export async function runAction(action: Action, context: ActionContext): Promise
       await connection.administration();
       return context.drills.run(action.name, context.settings, context);
     case "save":
-      return save(resolve(action.file), context);
+      return save(action.file, context);
     case "restore":
       return restore(action, context);
     default:
@@ -67,12 +71,14 @@ export async function runAction(action: Action, context: ActionContext): Promise
   }
 }
 
-async function save(file: string, { connection, settings, progress, signal }: ActionContext): Promise<string> {
+async function save(name: string, { connection, settings, saved, progress, signal }: ActionContext): Promise<string> {
+  const file = resolve(name);
   await connection.administration();
   if (existsSync(file)) throw new OperationError("alreadyExists", `${file} exists`, { remedy: "choose another name" });
   const { keyFile } = settings.backups;
   const options = { ...connection.target, ...(keyFile !== undefined && { keyFile }) };
   const { revision, sizeBytes } = await saveSnapshot(file, options, progress, { signal, platform: systemPlatform });
+  saved.add(name);
   return `Saved revision ${revision} to ${file} (${bytesText(sizeBytes)}).`;
 }
 
@@ -81,18 +87,19 @@ async function restore(
   { connection, settings, progress, signal }: ActionContext,
 ): Promise<string> {
   const { location, options } = await findBackups(connection, settings.backups);
-  let created = 0;
-  const { failed } = await progress.step("Restoring", (step) => {
-    const report = ({ label, outcome }: ObjectOutcome): void => {
-      step.detail(label);
-      if (outcome.startsWith("created")) created += 1;
-      if (outcome.startsWith("FAILED") || outcome.includes(";")) progress.note(`${label} ${outcome}`);
-    };
-    return restoreNamespace(location, { ...options, ...pointOptionsOf(point), namespace }, report, {
-      signal,
-      platform: systemPlatform,
-    });
-  });
+  const outcomes: ObjectOutcome[] = [];
+  const { failed } = await progress
+    .step("Restoring", (step) => {
+      const report = (outcome: ObjectOutcome): void => {
+        step.detail(outcome.label);
+        outcomes.push(outcome);
+      };
+      const restoring = { ...options, ...pointOptionsOf(point), namespace, progress };
+      return restoreNamespace(location, restoring, report, { signal, platform: systemPlatform });
+    })
+    .catch(rethrowForPage)
+    .finally(() => resultNotesOf(outcomes).forEach((note) => progress.note(note)));
+  const created = countBroughtBack(outcomes);
   if (failed === 0) return `Created ${created} objects in ${namespace}.`;
   throw new OperationError("rejected", `${failed} objects are not as in the backup; ${created} were created`, {
     remedy: "correct the causes and restore again; existing objects stay as they are",

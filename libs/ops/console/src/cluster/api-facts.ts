@@ -1,74 +1,80 @@
-// The state of the cluster for a user who is no administrator. `/readyz` of each server is open to every user and needs
-// no quorum. The rest is in objects, each of which the user may be forbidden to read.
-import { componentsAndNodes, hostProblems, readClusterObject, readHosts, type NamedHostStatus } from "@triarch/admin";
-import { loadKubeconfig } from "@triarch/client";
-import type { Problem } from "@triarch/console-model";
-import { systemPlatform } from "@triarch/platform";
-import type { Connection } from "./connection.ts";
+// The state of the cluster for a user who is no administrator: what `triarch status` shows to that user, which probes each
+// server, and the objects that the hosts view needs.
+import {
+  readClusterObject,
+  readHosts,
+  viewerOf,
+  viewerStatus,
+  type NamedHostStatus,
+  type Viewer,
+} from "@triarch/admin";
+import { ApiError, loadKubeconfig, resourceRefs } from "@triarch/client";
+import { systemPlatform as platform } from "@triarch/platform";
 import { identityOf, type ClusterFacts, type ServerFacts } from "./facts.ts";
-import { ignoreForbidden, problemOf } from "./problem.ts";
+import { problemOf } from "./problem.ts";
 
-type Objects = Pick<ClusterFacts, "hosts" | "nodes" | "object" | "components" | "problems">;
+const requestTimeoutMs = 5_000;
 
-const nothing: Objects = { hosts: undefined, nodes: undefined, object: undefined, components: [], problems: [] };
-
-export class ApiFacts {
-  readonly #connection: Connection;
-
-  constructor(connection: Connection) {
-    this.#connection = connection;
-  }
-
-  async read(): Promise<ClusterFacts> {
-    const { servers: urls } = await loadKubeconfig(this.#connection.kubeconfig, { platform: systemPlatform });
-    const probed = await Promise.all(urls.map((url) => this.#probe(url)));
-    const isAvailable = probed.some(({ role }) => role === "serving");
-    const objects = isAvailable
-      ? await this.#readObjects().catch((error: unknown) => ({ ...nothing, problems: [problemOf(error)] }))
-      : nothing;
-    const servers = (objects.hosts ?? []).filter(({ role }) => role === "server").map(serverOf);
-    return {
-      ...objects,
-      access: "api",
-      isAvailable,
-      failuresTolerated: objects.object?.status?.failuresTolerated,
-      servers: servers.length > 0 ? servers : probed,
-      virtualIpHolders: [],
-      backups: undefined,
-      volumeLocation: objects.object?.status?.backup?.volumes?.location,
-      apiUrls: urls.filter((_url, i) => probed[i]?.role !== "unreachable"),
-    };
-  }
-
-  async #probe(url: string): Promise<ServerFacts> {
-    const response = await this.#connection.getFrom(url, "/readyz").catch(() => undefined);
-    const server = { name: new URL(url).host, address: "" };
-    if (response === undefined) return { ...server, role: "unreachable" };
-    // Rejected credentials say nothing against the server. They are reported when the objects are read.
-    return { ...server, role: response.statusCode < 500 ? "serving" : "not ready" };
-  }
-
-  async #readObjects(): Promise<Objects> {
-    const client = await this.#connection.client();
-    const [hosts, object, api] = await Promise.all([
-      readHosts(client).catch(ignoreForbidden),
-      readClusterObject(client).catch(ignoreForbidden),
-      componentsAndNodes(client, { platform: systemPlatform }).catch(ignoreForbidden),
-    ]);
-    const notReady = (api?.nodes ?? []).filter(({ ready }) => !ready);
-    const unreachable = (hosts ?? []).filter(({ role, state }) => role === "server" && state === "Unreachable");
-    const remedy = "an administrator can find the cause with `triarch status`";
-    const problems: Problem[] = [
-      ...unreachable.map(({ name }) => ({ code: "member", message: `${name} is unreachable`, remedy })),
-      ...(hosts ?? []).flatMap(hostProblems),
-      ...notReady.map(({ name }) => ({ code: "nodeNotReady", message: `node ${name} is not ready`, remedy })),
-    ];
-    const components = (api?.components ?? []).map(({ name, holder }) => ({ name, server: identityOf(holder) }));
-    return { hosts, object, nodes: api?.nodes, components, problems };
-  }
+export async function readApiFacts(kubeconfig: string): Promise<ClusterFacts> {
+  const viewer = await viewerOf(kubeconfig, { platform });
+  const [status, { hosts, object, mayListNodes }] = await Promise.all([viewerStatus(viewer), readObjects(viewer)]);
+  const members = status.members.map(({ name, role, apiUrl }) => ({ name, address: hostOf(apiUrl), role, apiUrl }));
+  const endpoints = members.length > 0 ? [] : await probeEndpoints(viewer, kubeconfig);
+  const stored = status.hosts.filter(({ role, standby }) => role === "server" && standby !== true).map(storedServer);
+  const probed = [...members, ...endpoints];
+  const isRejected = endpoints.some(({ statusCode }) => statusCode === 401);
+  const isSilent = (host: NamedHostStatus): boolean =>
+    members.some(({ name, role }) => name === host.name && role === "unreachable");
+  const servers = members.length === 0 && stored.length > 0 ? stored : probed;
+  return {
+    access: "api",
+    // Rejected credentials say nothing against the servers.
+    isAvailable: status.available || isRejected,
+    failuresTolerated: status.failuresTolerated ?? undefined,
+    servers: servers.map(({ name, address, role }) => ({ name, address, role })),
+    hosts: hosts?.map((host) => (isSilent(host) ? { ...host, state: "Unreachable" } : host)),
+    nodes: status.available && mayListNodes ? status.nodes : undefined,
+    object,
+    components: status.components.map(({ name, holder }) => ({ name, server: identityOf(holder) })),
+    virtualIpHolders: [],
+    problems: isRejected ? [problemOf(new ApiError(401, { message: "Unauthorized" }))] : status.problemDetails,
+    unknown: status.unknown,
+    backups: undefined,
+    volumeLocation: object?.status?.backup?.volumes?.location,
+    apiUrls: probed.filter(({ role }) => role !== "unreachable").map(({ apiUrl }) => apiUrl),
+  };
 }
 
-function serverOf({ name, address, state, memberRole = "none" }: NamedHostStatus): ServerFacts {
-  const roles = { leader: "leader", voter: "follower", learner: "learner", none: "unreachable" } as const;
-  return { name, address, role: state === "Unreachable" ? "unreachable" : roles[memberRole] };
+/** The status reports a read that is forbidden or fails, so here it only leaves a gap. */
+async function readObjects(viewer: Viewer) {
+  const client = await viewer.connect("triarch-console", requestTimeoutMs);
+  const [hosts, object, nodes] = await Promise.all([
+    readHosts(client).catch(() => undefined),
+    readClusterObject(client).catch(() => undefined),
+    client.list(resourceRefs.nodes, { limit: 1, metadataOnly: true }).catch(() => undefined),
+  ]);
+  await client.close();
+  return { hosts, object, mayListNodes: nodes !== undefined };
+}
+
+/** `/readyz` is open to every user and needs no quorum. */
+async function probeEndpoints(viewer: Viewer, kubeconfig: string) {
+  const { servers } = await loadKubeconfig(kubeconfig, { platform });
+  return Promise.all(
+    servers.map(async (apiUrl) => {
+      const statusCode = await viewer.statusCodeOf("/readyz", apiUrl);
+      const responding = statusCode !== undefined && statusCode < 500 ? "serving" : "not ready";
+      const role: ServerFacts["role"] = statusCode === undefined ? "unreachable" : responding;
+      return { name: hostOf(apiUrl), address: "", role, apiUrl, statusCode };
+    }),
+  );
+}
+
+/** A stored role outlasts a server that has frozen, so it is not shown. */
+function storedServer({ name, address, state }: NamedHostStatus): ServerFacts {
+  return { name, address, role: state === "Unreachable" ? "unreachable" : "not checked" };
+}
+
+function hostOf(apiUrl: string): string {
+  return URL.parse(apiUrl)?.host ?? "";
 }

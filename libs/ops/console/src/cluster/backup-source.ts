@@ -1,9 +1,7 @@
 // Where the console reads backups. The command line or the cluster's policy decides that, never the page.
-import { listSnapshots, readBackupState } from "@triarch/admin";
-import { pointOptionsOf, type PointOptions } from "@triarch/console-model";
+import { readBackupState } from "@triarch/admin";
 import { OperationError } from "@triarch/reporting";
-import { systemPlatform } from "@triarch/platform";
-import { parseTime, systemNow, type S3Options } from "@triarch/recovery";
+import type { S3Options } from "@triarch/recovery";
 import type { Connection } from "./connection.ts";
 
 export interface BackupOptions extends S3Options {
@@ -42,17 +40,4 @@ export async function findBackups(
     });
   const { url, endpoint: s3Endpoint, region: s3Region, addressing: s3Addressing } = schedule.s3;
   return { location: url, options: { s3Endpoint, s3Region, s3Addressing, ...options } };
-}
-
-/** Turns `latest` and "10m ago" into a revision or a time, so that a restore reads what its preview read. */
-export async function fixPoint(point: string, { location, options }: BackupSource): Promise<string> {
-  const { toTime, latest }: PointOptions = pointOptionsOf(point);
-  if (toTime !== undefined)
-    return new Date(parseTime(toTime, systemNow({ platform: systemPlatform })).atMs).toISOString();
-  if (latest !== true) return point.trim();
-  const listing = { ...options, kubeconfig: undefined, directory: location };
-  const { windows } = await listSnapshots(listing, { note: () => undefined }, { platform: systemPlatform });
-  const newest = windows.find(({ series }) => options.history === undefined || series?.includes(options.history));
-  if (newest !== undefined) return String(newest.to.revision);
-  throw new OperationError("notFound", `${location} has no backups`, { remedy: "see `triarch snapshot schedule`" });
 }

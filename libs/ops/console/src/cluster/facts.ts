@@ -7,6 +7,8 @@ export interface ClusterFacts {
   /** `remote`: an administrator's on another machine. `api`: only what the Kubernetes API lets this user read. */
   readonly access: "local" | "server" | "remote" | "api";
   readonly isAvailable: boolean;
+  /** A local cluster of which no process runs. */
+  readonly isStopped?: boolean;
   readonly failuresTolerated: number | undefined;
   readonly servers: readonly ServerFacts[];
   /** Undefined, like `nodes` and `object`, where it could not be read. */
@@ -17,6 +19,8 @@ export interface ClusterFacts {
   readonly components: readonly { readonly name: string; readonly server: string }[];
   readonly virtualIpHolders: readonly string[];
   readonly problems: readonly Problem[];
+  /** What was not checked. */
+  readonly unknown?: readonly string[] | undefined;
   readonly backupRisks?: readonly Problem[] | undefined;
   readonly backups: string | undefined;
   /** The lines of `status` about the claims' files. */

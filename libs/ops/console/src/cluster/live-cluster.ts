@@ -2,9 +2,9 @@
 import { readClaimFacts, readForecast, type ClaimFacts } from "@triarch/admin";
 import { systemClock, systemTimers } from "@triarch/base";
 import type { TrafficPoint } from "@triarch/console-model";
-import type { Forecast } from "@triarch/forecast";
 import type { Connection } from "./connection.ts";
 import type { ClusterFacts } from "./facts.ts";
+import { forecastCache } from "./forecast-cache.ts";
 import { cachedRead, SharedResource } from "./lifetime.ts";
 import { factsReader } from "./read-facts.ts";
 import { RowCache, type RowSource } from "./row-cache.ts";
@@ -13,8 +13,6 @@ import { TrafficSampler } from "./traffic.ts";
 /** A new search or page is a new subscription, and must not list the resource again. */
 export const lingerMs = 3_000;
 const scrapeIntervalMs = 2_500;
-/** A forecast lists every pod. */
-const forecastAgeMs = 15_000;
 /** The claims are read from all volumes and nodes. */
 const claimsAgeMs = 3_000;
 
@@ -22,7 +20,7 @@ export class LiveCluster {
   readonly connection: Connection;
   readonly facts: () => Promise<ClusterFacts>;
   readonly traffic: () => Promise<readonly TrafficPoint[]>;
-  readonly forecast: () => Promise<Forecast>;
+  readonly forecast: ReturnType<typeof forecastCache>;
   readonly claims: () => Promise<readonly ClaimFacts[]>;
   /** An entry is removed when it closes, so the limit on subscriptions bounds this. */
   readonly #caches = new Map<string, SharedResource<Promise<RowCache<unknown>>>>();
@@ -30,10 +28,8 @@ export class LiveCluster {
   constructor(connection: Connection) {
     this.connection = connection;
     this.facts = factsReader(connection);
-    this.forecast = cachedRead(
-      systemClock,
-      () => forecastAgeMs,
-      async () => readForecast(await connection.administration(), { signal: connection.signal }),
+    this.forecast = forecastCache(systemClock, async () =>
+      readForecast(await connection.administration(), { signal: connection.signal }),
     );
     this.claims = cachedRead(
       systemClock,

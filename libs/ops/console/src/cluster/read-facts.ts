@@ -4,7 +4,7 @@ import type { ClusterConnection } from "@triarch/cluster-api";
 import { clusterStatus, describeVolumes, readClusterObject, snapshotLine } from "@triarch/admin";
 import { systemClock } from "@triarch/base";
 import { topologyOf } from "@triarch/host-files";
-import { ApiFacts } from "./api-facts.ts";
+import { readApiFacts } from "./api-facts.ts";
 import type { Connection } from "./connection.ts";
 import { identityOf, type ClusterFacts } from "./facts.ts";
 import { cachedRead } from "./lifetime.ts";
@@ -14,15 +14,25 @@ const ageMsMin = 900;
 const ageMsPerNode = 4;
 
 export function factsReader(connection: Connection): () => Promise<ClusterFacts> {
-  const fromApi = new ApiFacts(connection);
   let nodeCount = 0;
+  let isDenied = false;
   const read = async (): Promise<ClusterFacts> => {
     const isRemote = connection.target.kubeconfig !== undefined;
-    const cluster = await connection.administration().catch((error: unknown) => {
-      if (!isRemote) throw error;
-      return undefined;
-    });
-    const facts = cluster === undefined ? await fromApi.read() : await administratorFacts(cluster, connection);
+    const opening = connection.administration().then(
+      (opened) => {
+        isDenied = false;
+        return opened;
+      },
+      (error: unknown) => {
+        if (!isRemote) throw error;
+        isDenied = true;
+        return undefined;
+      },
+    );
+    // Another attempt may wait for a frozen server, while the page still shows that server as healthy.
+    const cluster = isDenied ? undefined : await opening;
+    const facts =
+      cluster === undefined ? await readApiFacts(connection.kubeconfig) : await administratorFacts(cluster, connection);
     nodeCount = facts.nodes?.length ?? 0;
     return facts;
   };
@@ -36,6 +46,7 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
   return {
     access: cluster.directory?.kind ?? "remote",
     isAvailable: status.available,
+    isStopped: cluster.directory?.kind === "local" && status.processes.length === 0,
     failuresTolerated: status.failuresTolerated ?? undefined,
     servers: status.members.map(({ name, apiUrl, role, term, lag }) => ({
       name,
@@ -50,6 +61,7 @@ async function administratorFacts(cluster: ClusterConnection, connection: Connec
     components: status.components.map(({ name, holder }) => ({ name, server: serverOf(identityOf(holder), cluster) })),
     virtualIpHolders: status.virtualIp?.holders ?? [],
     problems: status.problemDetails,
+    unknown: status.unknown,
     backupRisks: [...(status.snapshots?.risks ?? []), ...(status.volumes?.warnings ?? [])],
     volumes: describeVolumes(status, systemClock.nowMs()),
     volumeLocation: status.snapshots?.volumes?.location,

@@ -9,3 +9,15 @@ export const name = text.regex(/^[a-z0-9][a-z0-9.-]*$/, "use lower-case letters,
 export const optionalName = z.union([z.literal(""), name], "use lower-case letters, digits, dots and hyphens");
 export const selection = { search: text, page: z.int().min(0) };
 export const none = z.strictObject({});
+
+/** The last instant that has a four-digit year. */
+const instantMsMax = Date.UTC(9999, 11, 31);
+export const fixedPoint = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("time"), atMs: z.int().min(0).max(instantMsMax) }),
+  z.object({ kind: z.literal("revision"), revision: z.int().min(0) }),
+]);
+export const point = z.discriminatedUnion("kind", [
+  ...fixedPoint.options,
+  z.object({ kind: z.literal("latest") }),
+  z.object({ kind: z.literal("typed"), text, zone: text }),
+]);

@@ -102,7 +102,7 @@ export class PageSocket {
   }
 
   async #start(action: Action, typed: string): Promise<string> {
-    const { settings, cluster, jobs, drills } = this.#state;
+    const { settings, cluster, jobs, drills, saved } = this.#state;
     const starting = new AbortController();
     try {
       const source =
@@ -113,8 +113,8 @@ export class PageSocket {
       const { confirmation = typed } = description;
       if (typed !== confirmation)
         throw new OperationError("notConfirmed", "the action is not confirmed", { remedy: `type ${confirmation}` });
-      return jobs.start(description, (job) =>
-        runAction(action, { ...job, settings, drills, connection: cluster.use(job.signal).connection }),
+      return jobs.start({ ...description, action }, (job) =>
+        runAction(action, { ...job, settings, drills, saved, connection: cluster.use(job.signal).connection }),
       );
     } finally {
       starting.abort();

@@ -16,6 +16,7 @@ import type { BackupOptions } from "../cluster/backup-source.ts";
 import { Connection } from "../cluster/connection.ts";
 import { SharedResource } from "../cluster/lifetime.ts";
 import { lingerMs, LiveCluster } from "../cluster/live-cluster.ts";
+import { SavedSnapshots } from "../cluster/saved-snapshots.ts";
 import { rejectionOf, securityHeaders } from "./guard.ts";
 import { PageSocket, type ConsoleState } from "./page-socket.ts";
 import { Sessions } from "./sessions.ts";
@@ -54,6 +55,7 @@ export async function startConsole({ target, backups, port, assetsFolder }: Cons
     cluster: new SharedResource(open, systemTimers, lingerMs),
     jobs: new Jobs(),
     drills: new DrillRunner(),
+    saved: new SavedSnapshots(),
   };
   const sessions = new Sessions(systemClock);
   const server = Fastify({ bodyLimit: messageBytesMax, forceCloseConnections: true, requestTimeout: 10_000 });

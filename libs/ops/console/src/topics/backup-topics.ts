@@ -3,8 +3,8 @@ import * as z from "zod";
 import { listSnapshots, snapshotDifferences, type Difference } from "@triarch/admin";
 import { exactJson, type JsonValue } from "@triarch/apimachinery";
 import { serialQueue } from "@triarch/base";
-import { pointOptionsOf, type Comparison, type Findings, type ObjectHistory } from "@triarch/console-model";
-import { bytesText, hasFailed } from "@triarch/reporting";
+import type { DifferenceRow, Findings, FixedPoint, ObjectHistory } from "@triarch/console-model";
+import { bytesText, hasFailed, OperationError } from "@triarch/reporting";
 import { systemPlatform } from "@triarch/platform";
 import {
   firstChangeToUndo,
@@ -13,9 +13,13 @@ import {
   restoreNamespace,
   type HistoryEntry,
   type ObjectOutcome,
+  type SnapshotObjects,
 } from "@triarch/recovery";
-import { findBackups, fixPoint, type BackupSource } from "../cluster/backup-source.ts";
-import { name, none, optionalName, text } from "../cluster/schemas.ts";
+import { rethrowForPage } from "../cluster/backup-failure.ts";
+import { findBackups, type BackupSource } from "../cluster/backup-source.ts";
+import { fixPoint, pointOptionsOf } from "../cluster/points.ts";
+import { previewOf } from "../cluster/restore-outcomes.ts";
+import { name, none, optionalName, point, text } from "../cluster/schemas.ts";
 import type { TopicContext, TopicTable } from "./topic.ts";
 
 const rowsMax = 500;
@@ -28,7 +32,7 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
     params: none,
     intervalMs: 3_000,
     open:
-      (_params, { cluster: { connection }, settings }) =>
+      (_params, { cluster: { connection }, settings, saved }) =>
       async () => {
         const notes: string[] = [];
         const source = await findBackups(connection, settings.backups).catch((error: unknown) => {
@@ -55,25 +59,27 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
             revision,
             size: bytesText(sizeBytes),
           })),
+          saved: await saved.list(),
           notes,
         };
       },
   },
   comparison: {
-    params: z.object({ from: text, to: text, namespace: optionalName }),
-    open: ({ from, to, namespace }, context) =>
-      reading(context, async ({ location, options }) => {
-        const { signal } = context;
-        await using before = await openObjects(
-          location,
-          { ...options, ...pointOptionsOf(from) },
-          { signal, platform: systemPlatform },
-        );
-        await using after = await (to === "now"
-          ? openObjects(undefined, options, { signal, platform: systemPlatform })
-          : openObjects(location, { ...options, ...pointOptionsOf(to) }, { signal, platform: systemPlatform }));
+    params: z.object({ from: point, to: z.union([z.literal("now"), point]), namespace: optionalName }),
+    open: ({ namespace, ...given }, context) =>
+      reading(context, async (source) => {
+        const from = await fixPoint(given.from, source);
+        const to = given.to === "now" ? given.to : await fixPoint(given.to, source);
+        const access = { signal: context.signal, platform: systemPlatform };
+        const open = (side: FixedPoint | "now"): Promise<SnapshotObjects> =>
+          side === "now"
+            ? openObjects(undefined, source.options, access)
+            : openObjects(source.location, { ...source.options, ...pointOptionsOf(side) }, access);
+        await using before = await open(from);
+        await using after = await open(to);
         const differences = await snapshotDifferences({ before, after }, namespace === "" ? {} : { namespace });
-        return { rows: differences.map(comparisonRow) };
+        if (namespace !== "" && differences.length === 0) await requireNamespace(after, namespace);
+        return { rows: differences.map(comparisonRow), from, to };
       }),
   },
   history: {
@@ -89,17 +95,17 @@ export const backupTopics: TopicTable<"backups" | "comparison" | "history" | "pr
       }),
   },
   preview: {
-    params: z.object({ point: text, namespace: name }),
+    params: z.object({ point, namespace: name }),
     open: ({ point: given, namespace }, context) =>
       reading(context, async (source) => {
         const point = await fixPoint(given, source);
-        const rows: ObjectOutcome[] = [];
+        const outcomes: ObjectOutcome[] = [];
         const options = { ...source.options, ...pointOptionsOf(point), namespace, dryRun: true };
-        await restoreNamespace(source.location, options, (outcome) => rows.push(outcome), {
+        await restoreNamespace(source.location, options, (outcome) => outcomes.push(outcome), {
           signal: context.signal,
           platform: systemPlatform,
         });
-        return { rows, point };
+        return { ...previewOf(outcomes), point };
       }),
   },
 };
@@ -114,7 +120,7 @@ function reading<Result extends { readonly rows: readonly unknown[] }>(
       const notes: string[] = [];
       const { location, options } = await findBackups(cluster.connection, settings.backups);
       const noting = { ...options, note: (note: string) => void notes.push(note) };
-      const result = await read({ location, options: noting });
+      const result = await read({ location, options: noting }).catch(rethrowForPage);
       return {
         ...result,
         rows: result.rows.slice(0, rowsMax),
@@ -122,6 +128,13 @@ function reading<Result extends { readonly rows: readonly unknown[] }>(
         notes,
       };
     });
+}
+
+/** A mistyped namespace has no differences either. */
+async function requireNamespace(objects: SnapshotObjects, namespace: string): Promise<void> {
+  const rows = await Array.fromAsync(objects.rows((key) => key === `/registry/namespaces/${namespace}`));
+  if (rows.length === 0)
+    throw new OperationError("notFound", `neither point has the namespace ${namespace}`, { remedy: "check its name" });
 }
 
 /** Returns the rows newest first. Each offers the point that `triarch snapshot history` would suggest for its change. */
@@ -140,7 +153,7 @@ export function historyRows(entries: readonly HistoryEntry[]): ObjectHistory["ro
 }
 
 /** `snapshotDifferences` has hidden the values of Secrets. */
-function comparisonRow({ fields = [], ...difference }: Difference): Comparison["rows"][number] {
+function comparisonRow({ fields = [], ...difference }: Difference): DifferenceRow {
   const shown = (value: JsonValue | undefined): string => {
     const json = value === undefined ? "(absent)" : exactJson(value);
     return json.length > valueLengthMax ? `${json.slice(0, valueLengthMax)}…` : json;

@@ -1,5 +1,6 @@
 // The forecast as a table of workloads against machines.
-import type { ClaimLossRow, ForecastCell, ForecastMatrix, Selection } from "@triarch/console-model";
+import { hash } from "node:crypto";
+import type { ClaimLossRow, ForecastCell, ForecastMatrix, NodeRow, PodRow, Selection } from "@triarch/console-model";
 import {
   claimText,
   driversText,
@@ -11,15 +12,15 @@ import {
   summaryLine,
   watchdogText,
   type ClaimForecast,
-  type Forecast,
   type WorkloadForecast,
 } from "@triarch/forecast";
+import type { DatedForecast } from "../cluster/forecast-cache.ts";
 import { byName, matchesSearch, pageOf } from "./paging.ts";
 
 /** A search finds the others. */
 const claimRowsMax = 200;
 
-export function forecastMatrixOf(forecast: Forecast, selection: Selection): ForecastMatrix {
+export function forecastMatrixOf({ forecast, atMs, isOutdated }: DatedForecast, selection: Selection): ForecastMatrix {
   const page = pageOf(forecast.workloads, selection, { text: idText, order: byName });
   const entries = forecast.losses.flatMap((loss) =>
     loss.workloads.map((workload) => ({ title: lossTitle(loss), workload })),
@@ -35,6 +36,8 @@ export function forecastMatrixOf(forecast: Forecast, selection: Selection): Fore
     ...forecast.claims.map((claim) => claimRowOf("all machines", claim)),
   ].filter(({ claim }) => matchesSearch(claim, selection));
   return {
+    atMs,
+    isOutdated,
     summary: summaryLine(forecast),
     assumption: [driversText(forecast), watchdogText(forecast)].filter(Boolean).join(" "),
     losses: forecast.losses.map((loss) => ({ title: lossTitle(loss) })),
@@ -42,6 +45,15 @@ export function forecastMatrixOf(forecast: Forecast, selection: Selection): Fore
     claimsOmitted: Math.max(0, claims.length - claimRowsMax),
     workloads: { ...page, rows },
   };
+}
+
+/** It changes when a node is cordoned or lost, and when a pod moves or changes its readiness. */
+export function placementDigest(nodes: readonly NodeRow[], pods: readonly PodRow[]): string {
+  const lines = [
+    ...nodes.map(({ name, isReady, isCordoned }) => `${name} ${isReady} ${isCordoned}`),
+    ...pods.map(({ namespace, name, node, tone }) => `${namespace}/${name} ${node} ${tone}`),
+  ];
+  return hash("sha256", lines.sort().join("\n"));
 }
 
 function cellOf(workload: WorkloadForecast): ForecastCell {

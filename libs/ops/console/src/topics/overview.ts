@@ -19,6 +19,8 @@ export function overviewOf(facts: ClusterFacts, flags: readonly string[]): Overv
     ...(facts.isAvailable ? servingVerdict(facts) : outageVerdict(facts, flags)),
     isAdministrator: facts.access !== "api",
     isAvailable: facts.isAvailable,
+    isStopped: facts.isStopped === true,
+    unknown: facts.isAvailable ? (facts.unknown ?? []) : [],
     servers: facts.servers.map((server) => cardOf(server, facts)),
     workers: nodes && { ready, notReady: nodes.length - ready },
     problems: problems.slice(0, problemsMax),
@@ -69,11 +71,10 @@ function outageVerdict(facts: ClusterFacts, flags: readonly string[]): Verdict {
   const down = servers.filter(({ role }) => role === "unreachable");
   if (access === "api") {
     const cause =
-      down.length === servers.length ? "No server responds" : "No server is ready, so the quorum may be lost";
-    return verdict(`${cause}. Running pods continue.`, [
-      "An administrator finds the cause on any server",
-      "triarch status",
-    ]);
+      down.length === servers.length
+        ? "No server responds."
+        : "No server is ready, so the quorum may be lost. Running pods continue.";
+    return verdict(cause, ["An administrator finds the cause on any server", "triarch status"]);
   }
   if (problems.some(({ code }) => code === "split"))
     return verdict("The cluster is split: its servers have different stores or leaders.", [

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import type { TopicName, Topics } from "@triarch/console-model";
 import type { DrillRunner } from "../actions/drill-runner.ts";
 import type { Jobs } from "../actions/jobs.ts";
+import type { SavedSnapshots } from "../cluster/saved-snapshots.ts";
 import type { ConsoleSettings } from "../cluster/settings.ts";
 import type { LiveCluster } from "../cluster/live-cluster.ts";
 
@@ -10,6 +11,7 @@ export interface TopicContext {
   readonly cluster: LiveCluster;
   readonly jobs: Jobs;
   readonly drills: DrillRunner;
+  readonly saved: SavedSnapshots;
   /** Aborts when the subscription ends. */
   readonly signal: AbortSignal;
 }

@@ -6,11 +6,12 @@ import { none, selection } from "../cluster/schemas.ts";
 import { commandContextOf } from "../cluster/settings.ts";
 import { backupTopics } from "./backup-topics.ts";
 import { drillTopics } from "./drill-topics.ts";
-import { forecastMatrixOf } from "./forecast.ts";
+import { forecastMatrixOf, placementDigest } from "./forecast.ts";
 import { hostsOf } from "./hosts.ts";
 import { overviewOf } from "./overview.ts";
 import type { TopicTable } from "./topic.ts";
 import { volumeRowsOf } from "./volumes.ts";
+import { nodeSource, podSource } from "./workload-rows.ts";
 import { workloadTopics } from "./workload-topics.ts";
 
 /** These read a cache, which decides how often the cluster is read. */
@@ -52,11 +53,16 @@ export const topics: TopicTable = {
   },
   forecast: {
     params: z.object(selection),
-    intervalMs: 5_000,
-    open:
-      (params, { cluster }) =>
-      async () =>
-        forecastMatrixOf(await cluster.forecast(), params),
+    intervalMs: 1_000,
+    open: (params, { cluster, signal }) => {
+      const [readNodes, readPods] = [cluster.watch(nodeSource, "", signal), cluster.watch(podSource, "", signal)];
+      return async () => {
+        // Another user must learn that the view needs an administrator, and not that a list is forbidden.
+        await cluster.connection.administration();
+        const state = placementDigest(...(await Promise.all([readNodes(), readPods()])));
+        return forecastMatrixOf(await cluster.forecast(state), params);
+      };
+    },
   },
   volumes: {
     params: z.object(selection),

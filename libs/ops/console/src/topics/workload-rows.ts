@@ -12,11 +12,10 @@ import {
 import { resourceRefs } from "@triarch/client";
 import type { EventRow, NodeRow, PodRow, RolloutRow } from "@triarch/console-model";
 import type { RowSource } from "../cluster/row-cache.ts";
+import { containerRowsOf, podMessageOf, podStatusOf } from "./pod-status.ts";
 
 const labelsMax = 32;
 const messageLengthMax = 1_000;
-/** Every pod passes through these. */
-const startingReasons = ["ContainerCreating", "PodInitializing"];
 
 export const nodeSource: RowSource<Node, NodeRow> = {
   ref: resourceRefs.nodes,
@@ -40,8 +39,9 @@ export const podSource: RowSource<Pod, PodRow> = {
       name,
       node: pod.spec?.nodeName ?? "",
       ...podStatusOf(pod),
+      message: podMessageOf(pod),
       readyContainers: statuses.filter(({ ready }) => ready).length,
-      containers: (pod.spec?.containers ?? []).map((container) => container.name),
+      containers: containerRowsOf(pod),
       restarts: statuses.reduce((total, { restartCount = 0 }) => total + restartCount, 0),
       createdAtMs: timeOf(creationTimestamp),
       labels: Object.entries(labels)
@@ -50,20 +50,6 @@ export const podSource: RowSource<Pod, PodRow> = {
     };
   },
 };
-
-function podStatusOf({ metadata, status = {} }: Pod): Pick<PodRow, "status" | "tone"> {
-  const { phase = "Pending", conditions = [], initContainerStatuses = [], containerStatuses = [] } = status;
-  if (metadata?.deletionTimestamp !== undefined) return { status: "Terminating", tone: "neutral" };
-  if (phase === "Succeeded") return { status: "Completed", tone: "neutral" };
-  if (phase === "Failed") return { status: status.reason ?? phase, tone: "bad" };
-  const waiting = [...initContainerStatuses, ...containerStatuses].flatMap(({ state }) => state?.waiting?.reason ?? []);
-  const failure = waiting.find((reason) => !startingReasons.includes(reason));
-  if (failure !== undefined) return { status: failure, tone: "bad" };
-  const conditionOf = (wanted: string) => conditions.find(({ type }) => type === wanted);
-  if (conditionOf("Ready")?.status === "True") return { status: phase, tone: "good" };
-  if (phase === "Running") return { status: "NotReady", tone: "warning" };
-  return { status: waiting[0] ?? conditionOf("PodScheduled")?.reason ?? phase, tone: "warning" };
-}
 
 const deploymentSource: RowSource<Deployment, RolloutRow> = {
   ref: resourceRefs.deployments,

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import { ApiError, resourcePath, resourceRefs, type KubeClient } from "@triarch/client";
-import type { NodeRow, PodRow, Tone } from "@triarch/console-model";
+import type { EventRow, NodeRow, PodRow, Tone } from "@triarch/console-model";
 import { ignoreForbidden } from "../cluster/problem.ts";
 import { name, optionalName, selection } from "../cluster/schemas.ts";
 import { byName, pageOf } from "./paging.ts";
@@ -20,7 +20,7 @@ export const workloadTopics: TopicTable<"nodes" | "pods" | "rollouts" | "events"
       return async () => {
         const [nodes, pods] = await Promise.all([readNodes(), readPods().catch(ignoreForbidden)]);
         const page = pageOf(nodes, params, {
-          text: (node) => [node.name, node.zone, node.address, node.isReady ? "" : "NotReady"].join(" "),
+          text: nodeText,
           order: (left, right) => Number(left.isReady) - Number(right.isReady) || byName(left, right),
         });
         return pods === undefined ? page : { ...page, rows: withPodCounts(page.rows, pods) };
@@ -54,12 +54,13 @@ export const workloadTopics: TopicTable<"nodes" | "pods" | "rollouts" | "events"
     },
   },
   events: {
-    params: z.object(inNamespace),
+    params: z.object({ ...inNamespace, pod: optionalName }),
     intervalMs,
     open: (params, { cluster, signal }) => {
+      const isWanted = ({ object }: EventRow): boolean => params.pod === "" || object === `Pod/${params.pod}`;
       const readEvents = cluster.watch(eventSource, params.namespace, signal);
       return async () =>
-        pageOf(await readEvents(), params, {
+        pageOf((await readEvents()).filter(isWanted), params, {
           text: (row) => [row.namespace, row.object, row.reason, row.message, row.isWarning ? "Warning" : ""].join(" "),
           order: (left, right) => right.atMs - left.atMs,
         });
@@ -93,6 +94,10 @@ export const workloadTopics: TopicTable<"nodes" | "pods" | "rollouts" | "events"
       },
   },
 };
+
+function nodeText({ name, zone, address, runtime, isReady, isCordoned }: NodeRow): string {
+  return [name, zone, address, runtime, isReady ? "Ready" : "NotReady", isCordoned ? "Cordoned" : ""].join(" ");
+}
 
 function withPodCounts(nodes: readonly NodeRow[], pods: readonly PodRow[]): readonly NodeRow[] {
   const counts = new Map<string, Record<Tone, number>>(

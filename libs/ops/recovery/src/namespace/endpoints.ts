@@ -1,6 +1,6 @@
 // An operator may write a Service's endpoints itself. The pods that they name are created again with other addresses.
 import type { NamespaceApi } from "./api.ts";
-import type { ObjectOutcome } from "./objects.ts";
+import type { ObjectOutcome } from "./outcome.ts";
 import { labelOf, type SavedObject } from "./plan.ts";
 import { hasAddress, podEndpointsOf, withoutEndpoints } from "../rows/pod-endpoints.ts";
 
@@ -23,7 +23,8 @@ export async function withCurrentEndpoints(
       current.push(item);
       continue;
     }
-    report({ label: labelOf(item), outcome: `leaves out ${[...stale].join(", ")}, which its pods no longer have` });
+    const text = `leaves out ${[...stale].join(", ")}, which its pods no longer have`;
+    report({ label: labelOf(item), action: "remark", notes: [{ severity: "info", text }] });
     current.push({ ...item, object: withoutEndpoints(item.object, ({ address }) => stale.has(address)) });
   }
   return current;

@@ -3,6 +3,7 @@ import { deepEqual, type JsonObject } from "@triarch/apimachinery";
 import { Rejection, type NamespaceApi } from "./api.ts";
 import { changedFields } from "./differences.ts";
 import { restoredManagers } from "./managers.ts";
+import type { ObjectOutcome, OutcomeNote } from "./outcome.ts";
 import { OwnerLinks } from "./owners.ts";
 import {
   annotated,
@@ -22,14 +23,8 @@ import {
 } from "./plan.ts";
 import { isJobWithStatus, jobNotes, restoredStatus } from "./status-plan.ts";
 import { restoreStatus } from "./status.ts";
-import type { VolumeOutcome } from "./volumes.ts";
+import { volumeNoteOf, type VolumeOutcome } from "./volumes.ts";
 import { metadataField } from "../rows/stored-objects.ts";
-
-export interface ObjectOutcome {
-  /** The object, or the key of a row that cannot be read. Not escaped for a terminal. */
-  readonly label: string;
-  readonly outcome: string;
-}
 
 interface RestorerOptions {
   readonly api: NamespaceApi;
@@ -44,6 +39,7 @@ export class ObjectRestorer {
   readonly #links: OwnerLinks;
   /** The Namespace, while it has `restoringAnnotation`. */
   #newNamespace: SavedObject | undefined;
+  #hasCreatedNamespace = false;
 
   constructor(options: RestorerOptions) {
     this.#options = options;
@@ -53,9 +49,9 @@ export class ObjectRestorer {
   /** Restores and reports one object. @throws Rejection only for the Namespace */
   async restore(item: SavedObject, volume?: VolumeOutcome): Promise<void> {
     await this.#attempt(item, async () => {
-      const notes = volume === undefined ? [] : [volume.note];
-      const verb = await this.#restore(item, volume, notes);
-      this.#options.report({ label: labelOf(item), outcome: [verb, ...notes].join("; ") });
+      const notes = volume === undefined ? [] : [volumeNoteOf(volume)];
+      const action = await this.#restore(item, volume, notes);
+      this.#options.report({ label: labelOf(item), action, notes });
     });
   }
 
@@ -83,16 +79,24 @@ export class ObjectRestorer {
     } catch (error) {
       if (!(error instanceof Rejection) || item.resource.kind === "Namespace") throw error;
       this.failed.add(item);
-      this.#options.report({ label: labelOf(item), outcome: `FAILED: ${error.message}` });
+      this.#options.report({
+        label: labelOf(item),
+        action: "failed",
+        notes: [{ severity: "failure", text: error.message }],
+      });
     }
   }
 
-  async #restore(item: SavedObject, volume: VolumeOutcome | undefined, notes: string[]): Promise<string> {
+  async #restore(
+    item: SavedObject,
+    volume: VolumeOutcome | undefined,
+    notes: OutcomeNote[],
+  ): Promise<ObjectOutcome["action"]> {
     const { api, dryRun } = this.#options;
     const existing = await api.find(item);
     if (existing !== undefined && metadataField(existing, "deletionTimestamp") !== "")
       throw new Rejection(`${labelOf(item)} is still terminating; run the command again when it is gone`);
-    if (dryRun) return existing === undefined ? "created (dry run)" : "exists";
+    if (dryRun) return existing === undefined ? "missing" : "exists";
     if (volume?.kind === "waiting" || volume?.kind === "failed") throw new Rejection(volume.note);
     const { live, isNew } =
       existing === undefined
@@ -106,29 +110,35 @@ export class ObjectRestorer {
     }
     for (const dependent of this.#links.restored(item, live))
       await this.#attempt(dependent, () => this.#links.link(dependent));
+    this.#hasCreatedNamespace ||= isNew && item.resource.kind === "Namespace";
     if (isNew) return "created";
     if (this.#newNamespace === undefined || !isConfiguration(item) || changedFields(item, live).length === 0)
-      return "exists";
+      return existing === undefined || this.#hasCreatedNamespace ? "generated" : "exists";
     await api.update(item, () => forCreation(item, []));
-    return "updated; a controller had created it in the new namespace";
+    return "updated";
   }
 
-  async #bodyOf(item: SavedObject, volume: VolumeOutcome | undefined, notes: string[]): Promise<JsonObject> {
+  async #bodyOf(item: SavedObject, volume: VolumeOutcome | undefined, notes: OutcomeNote[]): Promise<JsonObject> {
     const lacking = mayGenerateData(item) ? this.failed.values().find(holdsData) : undefined;
     if (lacking !== undefined)
       throw new Rejection(`held back until ${labelOf(lacking)} exists, which its controller might create empty`);
     const { owners, missing, isComplete } = await this.#links.resolve(item);
-    notes.push(...missing.map((owner) => `dropped the reference to the missing owner ${owner}`));
+    for (const owner of missing)
+      notes.push({ severity: "warning", text: `dropped the reference to the missing owner ${owner}` });
     let body = forCreation(item, owners);
     if (volume?.kind === "empty") body = withoutVolume(body);
     if (isJobWithStatus(item)) body = suspended(body);
-    notes.push(...jobNotes(item));
+    for (const text of jobNotes(item)) notes.push({ severity: "info", text });
     if (restoredStatus(item) !== undefined) body = annotated(body, statusAnnotation);
     if (item.resource.kind === "Namespace") body = annotated(body, restoringAnnotation);
     return isComplete ? body : annotated(body, unlinkedAnnotation);
   }
 
-  async #create(item: SavedObject, body: JsonObject, notes: string[]): Promise<{ live: JsonObject; isNew: boolean }> {
+  async #create(
+    item: SavedObject,
+    body: JsonObject,
+    notes: OutcomeNote[],
+  ): Promise<{ live: JsonObject; isNew: boolean }> {
     const { api } = this.#options;
     try {
       return { live: await api.create(api.collectionOf(item), body), isNew: true };
@@ -138,7 +148,7 @@ export class ObjectRestorer {
       if (byController !== undefined) return { live: byController, isNew: false };
       const relaxed = item.resource.kind === "Service" ? withoutTakenAllocation(body, error.message) : body;
       if (deepEqual(relaxed, body)) throw error;
-      notes.push(`reallocated, because ${error.message}`);
+      notes.push({ severity: "warning", text: `reallocated, because ${error.message}` });
       return this.#create(item, relaxed, notes);
     }
   }

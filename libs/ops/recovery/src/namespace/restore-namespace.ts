@@ -10,7 +10,8 @@ import { withCurrentEndpoints } from "./endpoints.ts";
 import type { RestoredTime } from "./files-plan.ts";
 import { MissingFiles } from "./files.ts";
 import { restoreManager } from "./managers.ts";
-import { ObjectRestorer, type ObjectOutcome } from "./objects.ts";
+import { ObjectRestorer } from "./objects.ts";
+import type { ObjectOutcome } from "./outcome.ts";
 import {
   inCreationOrder,
   isClaim,
@@ -35,8 +36,6 @@ export interface NamespaceRestoreOptions extends ObjectSourceOptions {
   /** Shows the wait for the files of volumes. */
   readonly progress?: Progress;
 }
-
-export type { ObjectOutcome };
 
 interface SavedNamespace {
   readonly saved: readonly SavedObject[];
@@ -86,7 +85,8 @@ export async function restoreNamespace(
     signal?.throwIfAborted();
     await restorer.restore(item, volumes.get(item));
   }
-  for (const [item, reason] of skipped) report({ label: labelOf(item), outcome: `skipped: ${reason}` });
+  for (const [item, reason] of skipped)
+    report({ label: labelOf(item), action: "skipped", notes: [{ severity: "info", text: reason }] });
 
   const withoutFiles = planned.filter((item) => volumes.get(item)?.hasLostFiles === true);
   const countFailed = (): number => new Set([...restorer.failed, ...withoutFiles]).size;
@@ -110,12 +110,17 @@ export async function restoreNamespace(
     signal,
   )) {
     if (matters) failed += 1;
-    report({ label, outcome: `${matters ? "FAILED: differs from the backup" : "differs"}: ${description}` });
+    const text = `${matters ? "differs from the backup" : "differs"}: ${description}`;
+    report({ label, action: matters ? "failed" : "remark", notes: [{ severity: matters ? "failure" : "info", text }] });
   }
   for (const { item, outcomeOf } of requests) {
     const { note, hasFailed } = await outcomeOf();
     if (hasFailed) failed += 1;
-    report({ label: labelOf(item), outcome: note });
+    report({
+      label: labelOf(item),
+      action: "remark",
+      notes: [{ severity: hasFailed ? "failure" : "info", text: note }],
+    });
   }
   return { failed };
 }
@@ -134,7 +139,7 @@ async function readNamespace(
       const object = row.decode();
       if (typeof object !== "string") items.push({ resource: row.resource, object });
       else if (options.dropUnreadable === true)
-        report({ label: JSON.stringify(row.key), outcome: `skipped: ${object}` });
+        report({ label: JSON.stringify(row.key), action: "skipped", notes: [{ severity: "warning", text: object }] });
       else
         throw new OperationError("damaged", `cannot read ${JSON.stringify(row.key)}: ${object}`, {
           remedy: "nothing was changed; --drop-unreadable skips such rows",

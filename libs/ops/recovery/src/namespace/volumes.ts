@@ -15,6 +15,7 @@ import type { Platform } from "@triarch/platform";
 import { Rejection, type NamespaceApi } from "./api.ts";
 import { failedNote, keptNote, unboundNote, type RestoredTime } from "./files-plan.ts";
 import type { MissingFiles } from "./files.ts";
+import type { OutcomeNote } from "./outcome.ts";
 import { annotated, volumeNameOf, type SavedObject } from "./plan.ts";
 import { planVolumeStep } from "./volume-plan.ts";
 import { metadataField } from "../rows/stored-objects.ts";
@@ -59,6 +60,11 @@ export async function reserveVolumes(
     waiting = waiting.filter((claim) => outcomes.get(claim)?.kind === "waiting");
   }
   return outcomes;
+}
+
+export function volumeNoteOf({ kind, note: text, hasLostFiles = false }: VolumeOutcome): OutcomeNote {
+  if (hasLostFiles || kind === "failed") return { severity: "failure", text };
+  return { severity: kind === "reserved" ? "info" : "warning", text };
 }
 
 async function advance(item: SavedObject, context: VolumeContext): Promise<VolumeOutcome | undefined> {

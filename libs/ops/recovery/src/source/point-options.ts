@@ -53,10 +53,10 @@ export function targetOf(options: PointOptions, now: Now, note: (text: string) =
 }
 
 /** Accepts the formats of time-formats.ts, Unix seconds and "10m ago". @throws OperationError "usage" */
-export function parseTime(input: string, now: Now): ParsedTime {
+export function parseTime(input: string, now: Now, futureRemedy = "check the time zone, or use --latest"): ParsedTime {
   const parsed = interpret(input.trim(), now);
   if (parsed.atMs <= now.nowMs + futureMsMax) return parsed;
-  throw usageError(`${new Date(parsed.atMs).toISOString()} is in the future`, "check the time zone, or use --latest");
+  throw usageError(`${new Date(parsed.atMs).toISOString()} is in the future`, futureRemedy);
 }
 
 function interpret(text: string, { nowMs, zone }: Now): ParsedTime {
