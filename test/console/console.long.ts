@@ -204,6 +204,7 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
 
   await t.test("a deleted namespace is restored from a point in time", async (t) => {
     await inShop("patch", "secret", "login", "-p", JSON.stringify({ stringData: { password: passwords[1] } }));
+    const time = new Date().toISOString();
     const shared = { storageClassName: "", accessModes: ["ReadWriteMany"] };
     const size = { storage: "1Gi" };
     const items = [
@@ -223,7 +224,7 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     await writeFile(cluster.file("volume.json"), JSON.stringify({ apiVersion: "v1", kind: "List", items }));
     await inShop("create", "-f", cluster.file("volume.json"));
     await inShop("wait", "--for=jsonpath={.status.phase}=Bound", "pvc/files");
-    const time = new Date().toISOString();
+    const timeWithClaim = new Date().toISOString();
     const browserTime = new Date(Date.parse(time) + 5.5 * 3_600_000).toISOString().replace("T", " ").replace("Z", "");
     await kubectl("delete", "namespace", "shop");
     await kubectl("delete", "persistentvolume", "files");
@@ -281,9 +282,6 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
       .first()
       .waitFor();
     t.match(await cluster.kubectl(["get", "namespace", "shop"]), { stderr: "NotFound" }, "a preview changes nothing");
-    const claim = page.getByRole("row", { name: /persistentvolumeclaims.files/ });
-    t.match(await claim.innerText(), "gets a new, empty volume");
-    t.equal(await claim.locator(".badge").getAttribute("class"), "badge warning");
     const [, count] = /(\d+) objects will be created/.exec(await page.locator(".result .notice").innerText()) ?? [];
     t.same(await inspect(page, "backups"), []);
     await page.getByLabel("As it was at").fill("latest");
@@ -294,10 +292,24 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     t.same(await inspect(page, "confirmation"), []);
     t.match(await confirm(page, "shop"), `--namespace shop --to-time ${time}`);
     await untilJob(page, /Created \d+ objects in shop/);
-    t.match(await page.locator(".job").innerText(), new RegExp(`Created ${count} objects.*new, empty volume`, "s"));
+    t.match(await page.locator(".job").innerText(), `Created ${count} objects`);
     t.equal(await button("Restore shop").count(), 0, "not once it is restored");
     t.equal((await cluster.get<Deployment>("deployment", "web", "-n", "shop")).spec?.replicas, 3);
     t.equal(atob(await inShop("get", "secret", "login", "-o", "jsonpath={.data.password}")), passwords[1]);
+    await button("Preview").click();
+    await page.getByText("no object is missing").waitFor();
+    t.equal(await button("Restore shop").count(), 0, "nor below a new preview");
+
+    await page.getByLabel("As it was at").fill(timeWithClaim);
+    await button("Preview").click();
+    const claim = page.getByRole("row", { name: /persistentvolumeclaims.files/ });
+    t.match(await claim.innerText(), "gets a new, empty volume");
+    t.equal(await claim.locator(".badge").getAttribute("class"), "badge bad");
+    t.same(await inspect(page, "empty-volume"), []);
+    await button("Restore shop").click();
+    await confirm(page, "shop");
+    await untilJob(page, /^Failed.*files created; gets a new, empty volume/);
+    await button("Dismiss").click();
   });
 
   await t.test("a snapshot is saved, and never over another file", async (t) => {

@@ -4,9 +4,7 @@ import { commandLine } from "./command-line.ts";
 import type { FixedPoint } from "./points.ts";
 
 function pointFlags(point: FixedPoint, side: "to" | "from" = "to"): readonly string[] {
-  return point.kind === "revision"
-    ? [`--${side}-revision`, String(point.revision)]
-    : [`--${side}-time`, new Date(point.atMs).toISOString()];
+  return point.kind === "revision" ? [`--${side}-revision`, String(point.revision)] : [`--${side}-time`, point.instant];
 }
 
 function snapshotCommand(context: CommandContext, verb: string, ...words: readonly (readonly string[])[]): string {

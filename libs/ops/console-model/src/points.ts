@@ -1,9 +1,9 @@
 // Points in the backups. The browser and the console's process may be in different time zones, so a time crosses between
 // them as an instant, or as typed text together with the browser's zone.
 
-/** It means the same in every zone and at every later time. */
+/** It means the same in every zone and at every later time. `instant` is RFC 3339 in UTC. */
 export type FixedPoint =
-  { readonly kind: "time"; readonly atMs: number } | { readonly kind: "revision"; readonly revision: number };
+  { readonly kind: "time"; readonly instant: string } | { readonly kind: "revision"; readonly revision: number };
 
 export type Point =
   | FixedPoint

@@ -12,13 +12,13 @@ const fixed = (text: string, zone: string) =>
   fixPoint(typedPoint(text, zone), { location: "", options: { dataDir: "" } });
 
 t.test("a typed time is read in the browser's zone, unless it has its own", async (t) => {
-  const expected = { kind: "time", atMs: Date.parse("2026-01-07T11:38:02Z") };
+  const expected = { kind: "time", instant: "2026-01-07T11:38:02.000Z" };
   t.same(await fixed("2026-01-07 17:08:02", "Asia/Kolkata"), expected);
   t.same(await fixed("2026-01-07 17:23:02", "Asia/Kathmandu"), expected);
   t.same(await fixed("2026-01-07 17:08:02 +05:30", "America/Lima"), expected);
   t.same(await fixed(" 42 ", "UTC"), { kind: "revision", revision: 42 });
   await t.rejects(fixed("2025-10-26 02:30", "Europe/Berlin"), /clocks of Europe.Berlin change/);
-  await t.rejects(fixed("2999-01-01 00:00", "UTC"), { remedy: "check the time zone, or enter `latest`" });
+  await t.rejects(fixed("2999-01-01 00:00", "UTC"), { message: /in the future/, remedy: /enter `latest`$/ });
 });
 
 t.test("a claim with an empty volume is never green, and no limit hides it", async (t) => {
@@ -43,7 +43,8 @@ t.test("the result counts the missing objects that a controller created first", 
 });
 
 t.test("a remedy that needs a flag says where to pass it", async (t) => {
-  const remedyIs = (error: unknown, remedy: RegExp) => t.throws(() => rethrowForPage(error), { remedy });
+  const remedyIs = (error: unknown, remedy: RegExp) =>
+    t.throws(() => rethrowForPage(error), { name: "OperationError", remedy });
   remedyIs(
     archiveFailure("", new ArchiveError("needsKey", "encrypted")),
     /^when you start the console, pass --key-file/,

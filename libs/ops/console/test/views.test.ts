@@ -189,7 +189,11 @@ t.test("a shell reads each word of a command back unchanged", async (t) => {
   t.same(printed.split("\0").slice(0, -1), words);
   const context = { triarchFlags: [], kubectlFlags: [], sourceFlags: [], backups: { location: "/b" } };
   t.equal(
-    diffCommand(context, { from: { kind: "time", atMs: 0 }, to: { kind: "revision", revision: 7 }, namespace: "" }),
+    diffCommand(context, {
+      from: { kind: "time", instant: "1970-01-01T00:00:00.000Z" },
+      to: { kind: "revision", revision: 7 },
+      namespace: "",
+    }),
     "triarch snapshot diff /b --from-time 1970-01-01T00:00:00.000Z --to-revision 7",
   );
 });

@@ -12,10 +12,10 @@ export function typedChoice(text: string): PointChoice {
 }
 
 export function pickedChoice(point: FixedPoint): PointChoice {
-  return { text: point.kind === "time" ? zonedDateTime(point.atMs) : String(point.revision), point };
+  return { text: point.kind === "time" ? zonedDateTime(Date.parse(point.instant)) : String(point.revision), point };
 }
 
 export function pointText(point: FixedPoint | "now"): string {
   if (point === "now") return point;
-  return point.kind === "time" ? zonedDateTime(point.atMs) : `revision ${point.revision}`;
+  return point.kind === "time" ? zonedDateTime(Date.parse(point.instant)) : `revision ${point.revision}`;
 }

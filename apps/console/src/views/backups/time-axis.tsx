@@ -41,7 +41,9 @@ export function TimeAxis({ backups: { windows, snapshots }, point, onChoose }: T
           min={firstSecond}
           max={Math.max(firstSecond, lastSecond)}
           value={Math.round(chosenMs / 1_000)}
-          onChange={({ target }) => onChoose(pickedChoice({ kind: "time", atMs: target.valueAsNumber * 1_000 }))}
+          onChange={({ target }) =>
+            onChoose(pickedChoice({ kind: "time", instant: new Date(target.valueAsNumber * 1_000).toISOString() }))
+          }
         />
       </div>
       <div className="ticks">
@@ -68,6 +70,6 @@ export function TimeAxis({ backups: { windows, snapshots }, point, onChoose }: T
 
 /** For typed text this only places the slider. The console reads the text itself. */
 function sliderTimeMs(point: Point): number | undefined {
-  if (point.kind === "time") return point.atMs;
+  if (point.kind === "time") return Date.parse(point.instant);
   return point.kind === "typed" && /^\d{4}-/.test(point.text) ? Date.parse(point.text) || undefined : undefined;
 }

@@ -101,7 +101,7 @@ async function restore(
     .finally(() => resultNotesOf(outcomes).forEach((note) => progress.note(note)));
   const created = countBroughtBack(outcomes);
   if (failed === 0) return `Created ${created} objects in ${namespace}.`;
-  throw new OperationError("rejected", `${failed} objects are not as in the backup; ${created} were created`, {
+  throw new OperationError("rejected", `objects that are not as in the backup: ${failed}; created: ${created}`, {
     remedy: "correct the causes and restore again; existing objects stay as they are",
   });
 }

@@ -9,7 +9,8 @@ import type { BackupSource } from "./backup-source.ts";
 export async function fixPoint(point: Point, { location, options }: BackupSource): Promise<FixedPoint> {
   if (point.kind === "typed") {
     const now = { nowMs: platform.clock.nowMs(), zone: point.zone };
-    return { kind: "time", atMs: parseTime(point.text, now, "check the time zone, or enter `latest`").atMs };
+    const { atMs } = parseTime(point.text, now, "check the time zone, or enter `latest`");
+    return { kind: "time", instant: new Date(atMs).toISOString() };
   }
   if (point.kind !== "latest") return point;
   const listing = { ...options, kubeconfig: undefined, directory: location };
@@ -21,5 +22,5 @@ export async function fixPoint(point: Point, { location, options }: BackupSource
 
 /** For the functions of `@triarch/recovery`. The time is in UTC, so the zone of this process does not apply. */
 export function pointOptionsOf(point: FixedPoint): { readonly toTime: string } | { readonly toRevision: number } {
-  return point.kind === "time" ? { toTime: new Date(point.atMs).toISOString() } : { toRevision: point.revision };
+  return point.kind === "time" ? { toTime: point.instant } : { toRevision: point.revision };
 }

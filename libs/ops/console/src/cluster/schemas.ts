@@ -10,10 +10,8 @@ export const optionalName = z.union([z.literal(""), name], "use lower-case lette
 export const selection = { search: text, page: z.int().min(0) };
 export const none = z.strictObject({});
 
-/** The last instant that has a four-digit year. */
-const instantMsMax = Date.UTC(9999, 11, 31);
 export const fixedPoint = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("time"), atMs: z.int().min(0).max(instantMsMax) }),
+  z.object({ kind: z.literal("time"), instant: z.iso.datetime({ precision: 3 }) }),
   z.object({ kind: z.literal("revision"), revision: z.int().min(0) }),
 ]);
 export const point = z.discriminatedUnion("kind", [

@@ -63,7 +63,7 @@ export async function reserveVolumes(
 }
 
 export function volumeNoteOf({ kind, note: text, hasLostFiles = false }: VolumeOutcome): OutcomeNote {
-  if (hasLostFiles || kind === "failed") return { severity: "failure", text };
+  if (hasLostFiles || kind === "empty" || kind === "failed") return { severity: "failure", text };
   return { severity: kind === "reserved" ? "info" : "warning", text };
 }
 
