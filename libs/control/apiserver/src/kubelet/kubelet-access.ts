@@ -1,5 +1,5 @@
 // The client for kubelets: it finds a node's address and connects with our client certificate.
-import { Agent, buildConnector, type Dispatcher, request } from "undici";
+import { Agent, errors, request, type buildConnector, type Dispatcher } from "undici";
 import type { Readable } from "node:stream";
 import {
   componentPorts,
@@ -11,6 +11,7 @@ import {
   objectAt,
   textAt,
 } from "@triarch/apimachinery";
+import type { Platform } from "@triarch/platform";
 import { hostOf } from "../tunnel/proxy-target.ts";
 import type { UpstreamTls } from "../tunnel/upstream-upgrade.ts";
 
@@ -41,10 +42,12 @@ const addressTypes = ["InternalIP", "ExternalIP", "Hostname"];
 const connectTimeoutMs = 5_000;
 /** How long to wait for the response headers. The body has no timeout. */
 const headersTimeoutMs = 30_000;
+/** As in undici. A body has no timeout, so only the probes end the stream from a machine that is off. */
+const keepAliveDelayMs = 60_000;
 const connectionsPerNodeMax = 128;
 
 /** `credentials` is read for each new connection, so a renewed certificate takes effect. */
-export function kubeletAccess(credentials: KubeletCredentials): KubeletAccess {
+export function kubeletAccess(platform: Platform, credentials: KubeletCredentials): KubeletAccess {
   const currentTls = (): UpstreamTls => ({
     cert: credentials.certificatePem,
     key: credentials.keyPem,
@@ -52,12 +55,14 @@ export function kubeletAccess(credentials: KubeletCredentials): KubeletAccess {
       ? { rejectUnauthorized: false }
       : { ca: credentials.caPem, allowPartialTrustChain: true }),
   });
-  const dispatcher = new Agent({
-    connections: connectionsPerNodeMax,
-    headersTimeout: headersTimeoutMs,
-    bodyTimeout: 0,
-    connect: (target, done) => buildConnector({ ...currentTls(), timeout: connectTimeoutMs })(target, done),
-  });
+  const dispatcher = new Agent(
+    platform.network.dispatcherOptions({
+      connections: connectionsPerNodeMax,
+      headersTimeout: headersTimeoutMs,
+      bodyTimeout: 0,
+      connect: connectorWith(platform, currentTls),
+    }),
+  );
   const urlOf = (node: JsonObject): string => `https://${hostOf(nodeAddress(node), kubeletPort(node))}`;
   return {
     get: async (node, path, signal) => {
@@ -70,6 +75,24 @@ export function kubeletAccess(credentials: KubeletCredentials): KubeletAccess {
     },
     dispatcher,
     close: () => dispatcher.destroy(),
+  };
+}
+
+/** undici's own would bypass the platform's network. */
+function connectorWith({ network, timers }: Platform, currentTls: () => UpstreamTls): buildConnector.connector {
+  return ({ hostname: host, port, servername }, done) => {
+    const target = { host, port: Number(port || 443), ...(servername && { servername }) };
+    const socket = network.connectTls({ ...currentTls(), ...target, ALPNProtocols: ["http/1.1"] });
+    const message = `Connect Timeout Error (attempted address: ${host}:${target.port}, timeout: ${connectTimeoutMs}ms)`;
+    const timer = timers.after(connectTimeoutMs, () => socket.destroy(new errors.ConnectTimeoutError(message)));
+    const onError = (error: Error): void => {
+      timer.cancel();
+      done(error, null);
+    };
+    socket.once("error", onError).once("secureConnect", () => {
+      timer.cancel();
+      done(null, socket.off("error", onError).setNoDelay(true).setKeepAlive(true, keepAliveDelayMs));
+    });
   };
 }
 

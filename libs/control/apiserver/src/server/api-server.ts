@@ -158,7 +158,7 @@ class RunningApiServer implements ApiServer {
     if (this.#kmsStore !== undefined) await this.#kms.follow(this.#kmsStore.reload, this.#released.signal);
     const loadDeferred = await this.#startup.track("caches", startCaches(this.#store));
     await this.#served.start();
-    if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(kubeletClient);
+    if (kubeletClient !== undefined) this.#kubelets = kubeletAccess(this.#platform, kubeletClient);
     const parts = { store: this.#store, clock: this.#clock, signal: this.#released.signal };
     const guard = startGuard(this.#platform, this.#options, parts);
     const identity = await startIdentity(this.#platform, this.#options, { ...parts, guard });
