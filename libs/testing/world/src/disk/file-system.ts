@@ -95,6 +95,11 @@ export class FileSystem {
     setGenerated(this.rootVolume.root, path.split("/").slice(1), content);
   }
 
+  /** Calls `listener` after each write to the file, as the kernel acts on one of its own. */
+  onWrite(path: string, listener: () => void): void {
+    this.#calls.stat(path).watchers.add(listener);
+  }
+
   /** Call it after all tasks have ended. Mounts and generated files stay. */
   powerCut(): void {
     for (const volume of this.#volumes) volume.powerCut();

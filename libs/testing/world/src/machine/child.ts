@@ -28,6 +28,7 @@ export class Child extends EventEmitter {
   });
   readonly stdout = new Readable({ read: () => undefined });
   readonly stderr = new Readable({ read: () => undefined });
+  signalCode: NodeJS.Signals | null = null;
   readonly #task: Task;
   readonly #process: SimulatedProcess | undefined;
 
@@ -91,6 +92,7 @@ export class Child extends EventEmitter {
 
   /** The pipes end before "close". */
   #finish(report: () => void, code: number | null, signal: NodeJS.Signals | null): void {
+    this.signalCode = signal;
     this.stdout.push(null);
     this.stderr.push(null);
     this.#task.after(0, () => this.emit("close", code, signal));
