@@ -53,6 +53,7 @@ function plan(): Plan {
     const seed = first + index;
     const generated = generateScenario(seed, roundCount);
     const scenario = saved ?? (real ? variedForLab(generated, seed) : generated);
+    if (real && scenario.databases.length > 0) throw new Error("only the simulation has databases; omit --real");
     const failover = scenario.topology.failover || values.failover;
     const topology = { ...scenario.topology, failover, pace: real ? "real" : scenario.topology.pace };
     return { name: `${saved ? "replay" : "seed"}-${seed}`, seed, scenario: { ...scenario, topology } };

@@ -4,10 +4,10 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import t from "tap";
-import { firstRemovalSeed, firstWriterSeed, generateScenario } from "@triarch/scenario";
+import { firstDatabaseSeed, firstRemovalSeed, firstWriterSeed, generateScenario } from "@triarch/scenario";
 import { runSimulated, type Job, type Result } from "./run-simulated.ts";
 
-const [seedsPerCore = 10, rounds = 3] = process.argv.slice(2).map(Number);
+const [seedsPerCore = 12, rounds = 3] = process.argv.slice(2).map(Number);
 const seedsPerDay = 10_000;
 const findings = join(import.meta.dirname, "../../.test-results/findings");
 const timeout = 5_000_000;
@@ -27,7 +27,7 @@ t.test("the promises hold for today's seeds", { timeout }, async (t) => {
   const first = Math.floor(Date.now() / 86_400_000) * seedsPerDay;
   const jobsOf = (core: number): Job[] =>
     Array.from({ length: seedsPerCore }, (_, index) => {
-      const range = [0, firstWriterSeed, 0, firstRemovalSeed, 0][index % 5] ?? 0;
+      const range = [0, firstWriterSeed, 0, firstRemovalSeed, 0, firstDatabaseSeed][index % 6] ?? 0;
       const seed = first + core * seedsPerCore + index + range;
       return { name: `seed-${seed}`, seed, scenario: generateScenario(seed, rounds) };
     });

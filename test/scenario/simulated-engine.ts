@@ -4,7 +4,8 @@ import { assertDefined } from "@triarch/base";
 import { createHollowRuntime } from "@triarch/runtime-hollow";
 import type { ContainerConfig, NodeRuntime, PodIdentity, PodRecord, Sandbox } from "@triarch/runtime-hollow";
 import type { Activity } from "@triarch/scenario";
-import type { Computer, SimulatedProcess } from "@triarch/world";
+import { addFreezer, type Computer, type SimulatedProcess } from "@triarch/world";
+import { cgroupRoot } from "./simulated-storage.ts";
 
 /** From SIGTERM to the exit, so a successor that does not wait overlaps it. */
 const exitSeconds = 2;
@@ -12,6 +13,8 @@ const killedCode = 137;
 
 interface Container {
   readonly pod: PodIdentity;
+  /** Of a database. Any other container does nothing. */
+  readonly args: readonly string[] | undefined;
   process?: SimulatedProcess;
   isStoppedByEngine?: boolean;
 }
@@ -60,7 +63,9 @@ export class SimulatedEngine {
 
   async create(sandbox: Sandbox, config: ContainerConfig): Promise<string> {
     const id = await this.records.createContainer(sandbox, config);
-    this.#containers.set(id, { pod: sandbox.pod });
+    const [program, ...args] = config.command ?? [];
+    const volumes = config.mounts.flatMap((mount) => (mount.containerPath.startsWith("/data/") ? mount.hostPath : []));
+    this.#containers.set(id, { pod: sandbox.pod, args: program === "database" ? [...args, ...volumes] : undefined });
     return id;
   }
 
@@ -70,11 +75,12 @@ export class SimulatedEngine {
     if (container === undefined) throw new Error(`container ${id} does not exist`);
     if (container.process !== undefined) return;
     let end = this.#begin(container.pod);
+    const cgroup = `/kubepods/besteffort/pod${container.pod.uid}`;
     container.process = this.#computer.start({
-      file: "container",
-      args: [],
-      env: {},
-      cgroup: `/kubepods/besteffort/pod${container.pod.uid}/${id}`,
+      file: container.args === undefined ? "container" : "database",
+      args: container.args ?? [],
+      env: { HOSTNAME: container.pod.name },
+      cgroup: `${cgroup}/${id}`,
       stdout: () => undefined,
       stderr: () => undefined,
       onExit: () => undefined,
@@ -85,6 +91,7 @@ export class SimulatedEngine {
         void records.stopContainer(id, 0);
       },
     });
+    if (container.args !== undefined) addFreezer(container.process, cgroupRoot + cgroup);
     await records.startContainer(id);
   }
 

@@ -1,20 +1,27 @@
-// Loads the kubelet with `simulated-runtime.ts` in place of its choice of a runtime, so the product needs no flag for it.
+// Loads the kubelet with the simulation's modules in place of those at its edge, so the product needs no flag for them.
 import { registerHooks } from "node:module";
 import { assert } from "@triarch/base";
 
-export { installEngine } from "./simulated-runtime.ts";
-
-const kubelet = new URL("../../apps/kubelet/src/main.ts", import.meta.url).href;
-const replacement = new URL("simulated-runtime.ts", import.meta.url).href;
-let replacedCount = 0;
+const urlOf = (path: string): string => new URL(path, import.meta.url).href;
+const kubelet = "../../apps/kubelet/src";
+/** By the importing module and its specifier. */
+const replacements = new Map([
+  [`${urlOf(`${kubelet}/main.ts`)} ./runtime-choice.ts`, "simulated-runtime.ts"],
+  [`${urlOf(`${kubelet}/kubelet.ts`)} ./assemble.ts`, "simulated-assembly.ts"],
+  [`${urlOf(`${kubelet}/volumes/volume-manager.ts`)} ./pod-directories.ts`, "simulated-pod-directories.ts"],
+  [`${import.meta.resolve("@triarch/volumes")} ./pool/pool.ts`, "simulated-pool.ts"],
+]);
+const unused = new Set(replacements.keys());
 
 const hooks = registerHooks({
   resolve(specifier, context, next) {
-    if (context.parentURL !== kubelet || specifier !== "./runtime-choice.ts") return next(specifier, context);
-    replacedCount++;
-    return next(replacement, context);
+    const key = `${context.parentURL} ${specifier}`;
+    const replacement = replacements.get(key);
+    unused.delete(key);
+    return next(replacement === undefined ? specifier : urlOf(replacement), context);
   },
 });
-await import(kubelet);
+await import(urlOf(`${kubelet}/main.ts`));
+await import("@triarch/volumes");
 hooks.deregister();
-assert(replacedCount > 0, "the kubelet was not loaded yet, and imports ./runtime-choice.ts");
+assert(unused.size === 0, `these were loaded before, or no longer exist: ${[...unused].join(", ")}`);

@@ -9,7 +9,9 @@ import type { Computer } from "@triarch/world";
 import { main } from "../../apps/triarch/src/cli/run.ts";
 import { isCommandOf } from "./host-programs.ts";
 import { SimulatedEngine } from "./simulated-engine.ts";
-import { installEngine } from "./simulated-kubelet.ts";
+import "./simulated-kubelet.ts";
+import { installEngine } from "./simulated-runtime.ts";
+import { SimulatedStorage } from "./simulated-storage.ts";
 
 const launcher = join(installationFolder, "apps/triarch/bin/triarch.js");
 const diskBytes = 4 * 2 ** 30;
@@ -20,6 +22,7 @@ const unreachableCode = 255;
 
 export class SimulatedMachine implements Machine {
   readonly name: string;
+  readonly storage: SimulatedStorage;
   readonly #computer: Computer;
   readonly #operator: Platform;
   readonly #engine: SimulatedEngine;
@@ -33,6 +36,7 @@ export class SimulatedMachine implements Machine {
     this.name = computer.name;
     this.#computer = computer;
     this.#operator = operator;
+    this.storage = new SimulatedStorage(computer);
     this.#engine = new SimulatedEngine(computer);
     installEngine(computer.name, this.#engine);
     const { fileSystem } = computer;
@@ -163,6 +167,7 @@ export class SimulatedMachine implements Machine {
         if (this.#state !== "destroyed") this.#state = "off";
         this.#engine.reset();
         computer.powerOff();
+        this.storage.unmountPools();
         return () => {
           this.#state = "on";
           computer.powerOn();

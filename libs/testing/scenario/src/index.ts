@@ -1,4 +1,4 @@
-export { firstRemovalSeed, firstWriterSeed, generateScenario } from "./generate.ts";
+export { firstDatabaseSeed, firstRemovalSeed, firstWriterSeed, generateScenario } from "./generate.ts";
 export { partsNeedingLab, variedForLab } from "./lab-scenario.ts";
 export { runScenario } from "./run.ts";
 export { formatScenario, parseScenarioFile } from "./scenario-file.ts";

@@ -7,11 +7,12 @@ import { conflict, kindOf, labKinds } from "./steps/kinds.ts";
 const seedOffset = 2_000_003;
 
 /** Chooses the machines, and adds a step of the operating system to each round that admits it. */
-export function variedForLab({ topology, writers, rounds }: Scenario, seed: number): Scenario {
+export function variedForLab({ topology, writers, databases, rounds }: Scenario, seed: number): Scenario {
   const rng = seededRng(seed + seedOffset);
   return {
     topology: { ...topology, ...choose(rng, machineChoices) },
     writers,
+    databases,
     rounds: rounds.map((steps, index) => {
       const kind = pick(rng, [...labKinds.keys()]);
       // The last release moves a host that loses its address.

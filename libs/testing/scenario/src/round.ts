@@ -30,7 +30,7 @@ export async function runRound(actors: Actors, steps: readonly Step[], before: S
   const ends = new Map(steps.map((step) => [step, Promise.withResolvers<void>()]));
   const run = async (step: Step, isRepeated: boolean): Promise<void> => {
     site.say(`${isRepeated ? "again" : "begin"}: ${formatStep(step)}`);
-    const operate = operator(site, isRepeated ? 0 : Number(step.parameters["interrupt"] ?? 0));
+    const interruptSeconds = isRepeated ? 0 : Number(step.parameters["interrupt"] ?? 0);
     const others = steps.filter((other) => other !== step);
     const afterSeconds = Number(step.parameters["after"]);
     const otherAccidents = Promise.all(
@@ -39,7 +39,8 @@ export async function runRound(actors: Actors, steps: readonly Step[], before: S
     const context = {
       ...actors,
       roles,
-      operate,
+      operate: operator(site, interruptSeconds),
+      commandRunsMax: interruptSeconds > 0 ? 2 : 1,
       isRepeated,
       before,
       afterSeconds,

@@ -7,6 +7,7 @@ import {
   checkSettings,
   checkWrites,
 } from "./checks/cluster.ts";
+import { DataChecker } from "./checks/data.ts";
 import { WriterChecker } from "./checks/one-writer.ts";
 import { checkRetiredKeys } from "./checks/retired-keys.ts";
 import { checkRevocations, serverPorts } from "./checks/revocations.ts";
@@ -21,6 +22,7 @@ import type { Status } from "./site/status.ts";
 import { bringBack } from "./steps/membership.ts";
 import { together } from "./together.ts";
 import { demand } from "./violation.ts";
+import { awaitStandbys } from "./workload/databases.ts";
 import { checkDrill } from "./workload/drill.ts";
 import { checkMesh } from "./workload/mesh.ts";
 import { checkQueue } from "./workload/queue.ts";
@@ -49,6 +51,7 @@ export async function runScenario(
   const watcher = new Watcher(site);
   const backups = new BackupChecker(site);
   const writers = new WriterChecker(site, cloud);
+  const data = new DataChecker(site);
   const ports: readonly Port[] = topology.workers ? [...serverPorts, "kubelet"] : serverPorts;
 
   const check = async (status: Status): Promise<void> => {
@@ -63,6 +66,7 @@ export async function runScenario(
       checkStorefront(site),
       ...(site.hasQueue ? [checkQueue(site)] : []),
       ...(site.hasContainers ? [checkMesh(site)] : []),
+      ...(site.databases.size > 0 ? [awaitStandbys(site)] : []),
       checkPool(site, cloud),
       checkDrill(site),
       ...site.servers.map((server) => checkRevocations(site, server, ports)),
@@ -88,7 +92,9 @@ export async function runScenario(
     for (const [index, steps] of rounds.entries()) {
       const before = await converge(site, 0);
       site.say(`=== round ${index + 1} of ${rounds.length}`);
-      await check(await writers.during(steps, () => runRound({ site, cloud, writer }, steps, before)));
+      const round = (): Promise<Status> =>
+        writers.during(steps, () => runRound({ site, cloud, writer }, steps, before));
+      await check(await data.during(round));
     }
     if (site.removed.size === 0) return;
     site.say("=== the removed servers return");

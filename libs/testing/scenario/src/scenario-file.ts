@@ -1,4 +1,4 @@
-// The text form of a scenario. The first line is the topology, and each further line is a writer or a round:
+// The text form of a scenario. The first line is the topology, and each further line is a writer, a database or a round:
 //
 //   cluster version=current backups=bucket
 //   writer owner=job grace=0
@@ -6,8 +6,10 @@
 import { messageOf } from "@triarch/base";
 import { formatChosen, parseChosen } from "./choices.ts";
 import {
+  databaseChoices,
   topologyChoices,
   writerChoices,
+  type DatabaseSpec,
   type Scenario,
   type Step,
   type Topology,
@@ -20,9 +22,12 @@ export function formatStep({ kind, parameters }: Step): string {
   return [kind, ...formatChosen(parameters)].join(" ");
 }
 
-export function formatScenario({ topology, writers, rounds, script }: Scenario): string {
+export function formatScenario({ topology, writers, databases, rounds, script }: Scenario): string {
   if (script !== undefined) return script.source;
-  const writerLines = writers.map((parameters) => [{ kind: "writer", parameters }]);
+  const writerLines = [
+    ...writers.map((parameters) => [{ kind: "writer", parameters }]),
+    ...databases.map((parameters) => [{ kind: "database", parameters }]),
+  ];
   const lines = [[{ kind: "cluster", parameters: topology }], ...writerLines, ...rounds].map((steps) =>
     steps.map(formatStep).join(" & "),
   );
@@ -36,7 +41,8 @@ export function parseScenarioFile(text: string): Scenario {
   if (scriptLine === 0) return parseRounds(lines);
   const scenario = parseRounds(lines.slice(0, scriptLine - 1));
   const { standby, failover, backups } = scenario.topology;
-  if (scenario.rounds.length > 0 || scenario.writers.length > 0 || standby || failover || backups === "disk") {
+  const hasLines = [scenario.rounds, scenario.writers, scenario.databases].some(({ length }) => length > 0);
+  if (hasLines || standby || failover || backups === "disk") {
     const parts = "rounds, writers, standby, failover and backups=disk";
     throw new Error(`line ${scriptLine}: a script forms its own cluster; remove ${parts}`);
   }
@@ -49,6 +55,7 @@ export function parseScenarioFile(text: string): Scenario {
 function parseRounds(lines: readonly string[]): Scenario {
   let topology: Topology | undefined;
   const writers: WriterSpec[] = [];
+  const databases: DatabaseSpec[] = [];
   const rounds: Step[][] = [];
   for (const [index, commented] of lines.entries()) {
     const line = commented.replace(/#.*/, "").trim();
@@ -57,12 +64,13 @@ function parseRounds(lines: readonly string[]): Scenario {
     try {
       if (topology === undefined) topology = parseTopology(line);
       else if (first === "writer") writers.push(parseChosen(words, writerChoices));
+      else if (first === "database") databases.push(parseChosen(words, databaseChoices));
       else rounds.push(parseRound(line));
     } catch (error) {
       throw new Error(`line ${index + 1}: ${messageOf(error)}`, { cause: error });
     }
   }
-  return { topology: topology ?? parseTopology(""), writers, rounds };
+  return { topology: topology ?? parseTopology(""), writers, databases, rounds };
 }
 
 function parseTopology(line: string): Topology {

@@ -36,6 +36,17 @@ export const writerChoices = {
 } as const;
 export type WriterSpec = Chosen<typeof writerChoices>;
 
+/** A workload with one pod, whose local volumes have standbys. */
+export const databaseChoices = {
+  owner: ["statefulset", "recreate"],
+  access: ["ReadWriteOnce", "ReadWriteOnce", "ReadWriteOncePod"],
+  claims: [1, 2],
+  lag: ["15s", "15s", "60s"],
+  promote: ["never", "3m"],
+  writes: ["steady", "steady", "bursts"],
+} as const;
+export type DatabaseSpec = Chosen<typeof databaseChoices>;
+
 export interface Step {
   readonly kind: string;
   readonly parameters: Chosen;
@@ -44,6 +55,7 @@ export interface Step {
 export interface Scenario {
   readonly topology: Topology;
   readonly writers: readonly WriterSpec[];
+  readonly databases: readonly DatabaseSpec[];
   readonly rounds: readonly (readonly Step[])[];
   /** In place of the writers, the rounds and the usual hosts. It forms its own cluster. */
   readonly script?: Script;

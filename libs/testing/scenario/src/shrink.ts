@@ -30,7 +30,7 @@ export async function shrink(
 
 /** The boldest first. */
 function* simplifications(scenario: Scenario): Generator<Scenario> {
-  const { topology, writers, rounds } = scenario;
+  const { topology, writers, databases, rounds } = scenario;
   if (rounds.length > 2) yield { ...scenario, rounds: rounds.slice(-1) };
   for (const index of rounds.keys()) yield { ...scenario, rounds: rounds.toSpliced(index, 1) };
   const inEachRound = function* (simplify: (steps: readonly Step[]) => readonly Step[][]): Generator<Scenario> {
@@ -40,6 +40,8 @@ function* simplifications(scenario: Scenario): Generator<Scenario> {
   };
   yield* inEachRound((steps) => (steps.length > 1 ? steps.map((_, index) => steps.toSpliced(index, 1)) : []));
   for (const index of writers.keys()) yield { ...scenario, writers: writers.toSpliced(index, 1) };
+  // The steps name the databases by their numbers, and need one.
+  if (databases.length > 1) yield { ...scenario, databases: databases.slice(0, -1) };
   for (const simpler of withOneDefault(topology, topologyChoices)) yield { ...scenario, topology: simpler };
   for (const [index, writer] of writers.entries()) {
     for (const simpler of withOneDefault(writer, writerChoices))

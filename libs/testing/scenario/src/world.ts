@@ -59,11 +59,43 @@ export interface Activity {
   readonly state: "running" | "stopped" | "killed" | "suspended";
 }
 
+/** The files of each volume of a database, as text. Each write leaves another. */
+export type DatabaseFiles = readonly string[];
+
+export interface DatabaseWrite {
+  /** After it. */
+  readonly files: DatabaseFiles;
+  /** When it was on the disk. Absent if its program has ended before that. */
+  readonly acknowledgedAtMs?: number;
+}
+
+/** One run of a database's container. The times are of the world's monotonic clock. */
+export interface DatabaseRun {
+  readonly pod: string;
+  readonly fromMs: number;
+  readonly found: DatabaseFiles;
+  readonly writes: readonly DatabaseWrite[];
+}
+
+/** With it, a hollow kubelet keeps pools and standbys, and a container whose command is `database` writes files. */
+export interface Storage {
+  /** The oldest first, also while the machine is off or cut off. */
+  readonly runs: readonly DatabaseRun[];
+  /** Before the host's first start. */
+  install(): void;
+  /** The names in the working folders that the machine's pools have for that PersistentVolume. */
+  workOf(volume: string): readonly string[];
+  /** Of a copy of one volume, as in `DatabaseFiles`. */
+  filesIn(folder: string): string;
+}
+
 export interface Machine {
   readonly name: string;
   readonly address: string;
   /** A simulated machine has none. */
   readonly system?: OperatingSystem;
+  /** Only a simulated machine has it. */
+  readonly storage?: Storage;
   /** Starts `triarch ARGS`, with `data` as its data directory. */
   launch(args: readonly string[]): Process;
   /** Starts a server or an agent, as the machine's init system does. The process stands for one run of it. */

@@ -1,5 +1,6 @@
 import t from "tap";
 import {
+  firstDatabaseSeed,
   firstWriterSeed,
   formatScenario,
   generateScenario,
@@ -8,7 +9,7 @@ import {
   variedForLab,
 } from "../src/index.ts";
 import { firstOpenSeed } from "../src/generate.ts";
-import { conflict, laterKinds, nodeKinds, stepKinds } from "../src/steps/kinds.ts";
+import { conflict, databaseKinds, laterKinds, nodeKinds, stepKinds } from "../src/steps/kinds.ts";
 
 const scenarios = Array.from({ length: 6_000 }, (_, seed) => generateScenario(seed, 5));
 
@@ -27,6 +28,24 @@ t.test("only the later seeds have writers and the steps that strike their nodes"
   t.equal([...kindsIn(later)].filter((kind) => nodeKinds.has(kind)).length, nodeKinds.size);
   t.ok(scenarios.every(({ writers }) => writers.length === 0));
   t.notOk([...kindsIn(scenarios)].some((kind) => nodeKinds.has(kind)));
+});
+
+t.test("the seeds with databases mix their steps with accidents, restores and upgrades", async (t) => {
+  const later = Array.from({ length: 300 }, (_, index) => generateScenario(firstDatabaseSeed + index, 3));
+  t.strictSame(later.map(formatScenario).map(parseScenarioFile), later);
+  const rounds = later.flatMap(({ rounds }) => rounds.map((steps) => steps.map(({ kind }) => kind)));
+  for (const kind of databaseKinds.keys()) t.ok(rounds.flat().includes(kind), kind);
+  for (const pair of [
+    ["move", "restore"],
+    ["move", "power-cut"],
+    ["move", "promote"],
+    ["promote", "upgrade"],
+  ])
+    t.ok(
+      rounds.some((kinds) => pair.every((kind) => kinds.includes(kind))),
+      pair.join(" beside "),
+    );
+  t.same(generateScenario(firstDatabaseSeed - 1, 3).databases, []);
 });
 
 t.test("the later steps stay out of the seeds that find planted faults", async (t) => {

@@ -56,7 +56,7 @@ function round(text: string, ...hosts: HostRecord[]): RoundRecord {
   const { writers, rounds } = parseScenarioFile(`cluster\nwriter ${text}`);
   const named = new Map(writers.map((writer) => ["writer1", writer]));
   const times = { fromMs: 5_000, leaseMs: 20_000, startMsMax: 1_000, sampleMs: 1_000 };
-  return { ...times, steps: rounds.flat(), hosts, writers: named };
+  return { ...times, steps: rounds.flat(), hosts, writers: named, orderedStops: [] };
 }
 
 function outcomeOf({ finding, uses }: Verdict): string {
@@ -163,6 +163,17 @@ t.test("the uses of an exemption have a bound", async (t) => {
   };
   t.equal(excess(usesMax), undefined);
   t.equal(excess(usesMax + 1), "writer1 on a has used the exemption drained 4 times");
+});
+
+t.test("an ordered move restarts its pod once, through the runtime", async (t) => {
+  const outcome = (workload: string, ...stops: Activity[]) =>
+    outcomeOf(needlessStop({ ...round("", node("a", ...stops)), orderedStops: [{ workload, atMs: 10_000 }] }));
+  const stopped = ran("writer1-a", 2, 20, "stopped");
+  t.equal(outcome("writer1", stopped), "allowed");
+  t.equal(outcome("writer1", stopped, ran("writer1-b", 25, 30, "stopped")), "found");
+  t.equal(outcome("writer1", ran("writer1-a", 2, 8, "stopped")), "found");
+  t.equal(outcome("writer1", ran("writer1-a", 2, 20, "killed")), "found");
+  t.equal(outcome("writer2", stopped), "found");
 });
 
 t.test("the servers of a rebuild are no nodes that an agent reaches", async (t) => {

@@ -76,12 +76,12 @@ export class WriterChecker {
     return result;
   }
 
-  #termsOf(steps: readonly Step[]): Pick<RoundRecord, "fromMs" | "steps" | "writers" | "leaseMs"> {
-    const { world, writers, nodeFailover } = this.#site;
+  #termsOf(steps: readonly Step[]): Pick<RoundRecord, "fromMs" | "steps" | "writers" | "orderedStops" | "leaseMs"> {
+    const { world, writers, model, nodeFailover } = this.#site;
     const fromMs = world.clock.monotonicMs();
     const change = steps.find(({ parameters }) => String(parameters["to"]).startsWith("node-failover:"))?.parameters;
     const leaseMs = leasesMs[nodeFailover === "30s" && change === undefined ? "30s" : "shortest"];
-    return { fromMs, steps, writers, leaseMs };
+    return { fromMs, steps, writers, orderedStops: model.orderedStops, leaseMs };
   }
 
   #count(uses: readonly Use[]): void {

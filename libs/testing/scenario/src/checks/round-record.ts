@@ -21,11 +21,19 @@ export interface HostRecord {
   readonly grants: readonly Grant[];
 }
 
+/** The operator has ordered a move of a database, whose command says that the pod restarts. */
+export interface OrderedStop {
+  readonly workload: string;
+  readonly atMs: number;
+}
+
 export interface RoundRecord {
   readonly fromMs: number;
   readonly steps: readonly Step[];
   readonly hosts: readonly HostRecord[];
   readonly writers: ReadonlyMap<string, WriterSpec>;
+  /** Of all rounds. */
+  readonly orderedStops: readonly OrderedStop[];
   /** The shortest that is in force. */
   readonly leaseMs: number;
   /** The longest time from a pod's clearance to its container's start. */

@@ -30,15 +30,18 @@ export function secondWriter(round: RoundRecord): Verdict {
   return { finding: undefined, uses };
 }
 
-/** No pod stops on a node that has reached the API or most nodes within its lease. */
+/** No pod stops on a node that has reached the API or most nodes within its lease, except once for each order. */
 export function needlessStop(round: RoundRecord): Verdict {
   const uses: Use[] = [];
+  const orders = new Set(round.orderedStops.filter(({ atMs }) => atMs >= round.fromMs));
   for (const host of round.hosts) {
     for (const activity of host.activities) {
       const { pod, state, untilMs } = activity;
       if (state === "running" || untilMs < round.fromMs || !isWatched(round, activity)) continue;
       if (endedWithMachine(round, host, untilMs) || hasLostLease(round, host, untilMs)) continue;
       const use = exemptionOfStop(round, host, activity);
+      const order = [...orders].findLast(({ workload, atMs }) => workload === workloadOf(pod) && atMs <= untilMs);
+      if (use === undefined && state === "stopped" && order !== undefined && orders.delete(order)) continue;
       const finding = `${pod} was ${state} on ${host.name}, although that had not been isolated for a whole lease`;
       if (use === undefined) return { finding, uses };
       uses.push(use);

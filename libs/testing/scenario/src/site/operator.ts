@@ -4,6 +4,7 @@ import { expect } from "../violation.ts";
 import { scheduleCommand } from "./backups.ts";
 import { lastLines, type Host } from "./host.ts";
 import { giveUpVolume } from "./lost-volumes.ts";
+import { fetchSetAside } from "./set-aside.ts";
 import type { Site } from "./site.ts";
 import { commandsIn, type Problem, type Status } from "./status.ts";
 
@@ -59,6 +60,7 @@ async function follow(site: Site, problem: Problem): Promise<void> {
   if (["maintenance", "upgradeFailed", "rotationHeld", "replacedKeyOpensBackups"].includes(code))
     await server.triarch(...command);
   if (code === "volumeMissing") await giveUpVolume(site, problem);
+  if (code === "volumeSetAside") await fetchSetAside(site, problem);
   if (code === "machineAwaited") await accountFor(site, command);
   if (code === "retentionHeld") await server.triarch(...(await scheduleCommand(site, server, model.policy)));
   if (code === "recoveryKeyNotExported") await exportKey(site, command);

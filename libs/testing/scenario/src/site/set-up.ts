@@ -1,3 +1,4 @@
+import { deployDatabases } from "../workload/databases.ts";
 import { scheduleDrill } from "../workload/drill.ts";
 import { deployMesh } from "../workload/mesh.ts";
 import { deployQueue } from "../workload/queue.ts";
@@ -37,6 +38,7 @@ export async function setUp(site: Site): Promise<void> {
     if (site.hasContainers) await deployMesh(site);
     if (site.hasQueue) await deployQueue(site);
     await deployWriters(site);
+    await deployDatabases(site);
   });
   if (topology.backups === "default") return;
   model.policy = { ...model.policy, to: topology.backups };

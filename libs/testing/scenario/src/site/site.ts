@@ -1,7 +1,10 @@
 // The hosts that the operator has, and the model: what the cluster has acknowledged to them.
 import { assertDefined } from "@triarch/base";
-import type { Scenario, Topology, WriterSpec } from "../scenario.ts";
+import type { Statement } from "../checks/data-rules.ts";
+import type { OrderedStop } from "../checks/round-record.ts";
+import type { DatabaseSpec, Scenario, Topology, WriterSpec } from "../scenario.ts";
 import { Time } from "../time.ts";
+import { asWriter, storageOf } from "../workload/databases.ts";
 import { WriteLog, type Checkpoint } from "../workload/write-log.ts";
 import type { Credentials, Version, World } from "../world.ts";
 import { Host, type Surroundings } from "./host.ts";
@@ -30,6 +33,10 @@ export interface Model {
   readonly lostVolumes: Map<string, { readonly podUid: string; readonly isAccepted: boolean }>;
   /** By writer: how many pods the scenario itself has created for it. */
   readonly podsCreated: Map<string, number>;
+  readonly orderedStops: OrderedStop[];
+  readonly statements: (Statement & { readonly database: string })[];
+  /** What the operator has got from the nodes that had set it aside. */
+  readonly setAsideFiles: { readonly claim: string; readonly files: string }[];
   /** The key files that the operator keeps off the servers. */
   readonly keys: Map<"recovery" | "schedule", string>;
   /** The files of the recovery keys that were replaced, and the last round in which that was attempted. */
@@ -43,6 +50,8 @@ export class Site implements Surroundings {
   readonly topology: Topology;
   /** By name. The names of its pods begin with that and a dash. */
   readonly writers: ReadonlyMap<string, WriterSpec>;
+  /** Each is also among the writers. */
+  readonly databases: ReadonlyMap<string, DatabaseSpec>;
   readonly model: Model;
   readonly say: (line: string) => void;
   /** Those that should be in the cluster, without the pool's. */
@@ -57,11 +66,16 @@ export class Site implements Surroundings {
   readonly #fillsStore: boolean;
   readonly #counts = new Map<string, number>();
 
-  constructor(world: World, { topology, writers, rounds }: Scenario, trace: (seconds: number, line: string) => void) {
+  constructor(world: World, scenario: Scenario, trace: (seconds: number, line: string) => void) {
+    const { topology, writers, databases, rounds } = scenario;
     this.world = world;
     this.time = new Time(world);
     this.topology = topology;
-    this.writers = new Map(writers.map((spec, index) => [`writer${index + 1}`, spec]));
+    this.databases = new Map(databases.map((spec, index) => [`database${index + 1}`, spec]));
+    this.writers = new Map([
+      ...writers.map((spec, index) => [`writer${index + 1}`, spec] as const),
+      ...[...this.databases].map(([name, spec]) => [name, asWriter(spec)] as const),
+    ]);
     this.#fillsStore = rounds.flat().some(({ kind }) => kind === "full-store");
     this.say = (line) => trace(this.time.seconds, line);
     this.model = {
@@ -75,6 +89,9 @@ export class Site implements Surroundings {
       revoked: new Map(),
       lostVolumes: new Map(),
       podsCreated: new Map(),
+      orderedStops: [],
+      statements: [],
+      setAsideFiles: [],
       keys: new Map(),
       retiredKeys: [],
     };
@@ -155,7 +172,9 @@ export class Site implements Surroundings {
 
   /** It is not among `hosts` yet. */
   async newHost(prefix: string, role: Host["role"], pace = this.topology.pace): Promise<Host> {
-    return new Host(await this.world.addMachine(this.newName(prefix), this.model.version, pace), role, this);
+    const host = new Host(await this.world.addMachine(this.newName(prefix), this.model.version, pace), role, this);
+    if (this.databases.size > 0) storageOf(host).install();
+    return host;
   }
 
   /** Joins a new machine. */

@@ -16,12 +16,15 @@ import { nodeCommands } from "./node-commands.ts";
 import { onlyCopy } from "./only-copy.ts";
 import { operatingSystem } from "./operating-system.ts";
 import { pools } from "./pools.ts";
+import { promotions } from "./promotions.ts";
 import { recoveryKeys } from "./recovery-keys.ts";
 import { rehearsal } from "./rehearsal.ts";
 import { removals } from "./removals.ts";
+import { restoredHandovers } from "./restored-handovers.ts";
 import { restores } from "./restores.ts";
 import { stalls } from "./stalls.ts";
 import type { StepKind } from "./step-kind.ts";
+import { volumeMoves } from "./volume-moves.ts";
 
 export const stepKinds: ReadonlyMap<string, StepKind> = new Map(
   Object.entries({
@@ -55,7 +58,18 @@ export const nodeKinds: ReadonlyMap<string, StepKind> = new Map(
 /** Only the seeds from `firstRemovalSeed` on have them. */
 export const removalKinds: ReadonlyMap<string, StepKind> = new Map(Object.entries(removals));
 
-const allKinds = new Map([...stepKinds, ...laterKinds, ...nodeKinds, ...removalKinds, ...labKinds]);
+/** Only the seeds from `firstDatabaseSeed` on have them. */
+export const databaseKinds: ReadonlyMap<string, StepKind> = new Map(
+  Object.entries({ ...volumeMoves, ...promotions, ...restoredHandovers }),
+);
+
+/** The other steps of those seeds. None destroys a machine, which could have the only copy of a write. */
+export const besideDatabases: readonly string[] = [
+  ...["kill", "power-cut", "partition", "hang", "crash", "restart", "failed-switch", "lost-node", "hung-runtime"],
+  ...["restore", "restore", "restore", "recover", "upgrade", "upgrade", "upgrade", "drain", "rollout"],
+];
+
+const allKinds = new Map([...stepKinds, ...laterKinds, ...nodeKinds, ...removalKinds, ...databaseKinds, ...labKinds]);
 
 export function kindOf(name: string): StepKind {
   const kind = allKinds.get(name);

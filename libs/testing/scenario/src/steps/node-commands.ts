@@ -16,17 +16,10 @@ export const nodeCommands = {
     async run({ host, seconds }, { site, cloud, roles }) {
       using _drained = roles[host].exempt("drained");
       const node = cloud.nodeNameOf(roles[host]);
-      await send(site, "PATCH", `/api/v1/nodes/${node}`, { spec: { unschedulable: true } });
-      const { items } = await site.time.until(patienceSeconds, () =>
-        site.server.api<{ items: Pod[] }>("GET", `/api/v1/pods?fieldSelector=spec.nodeName=${node}`),
-      );
-      for (const { name, namespace } of items.map(({ metadata }) => metadata)) {
-        if (namespace !== writersNamespace && namespace !== queueNamespace) continue;
-        const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace } };
-        await send(site, "POST", `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
-      }
+      await cordon(site, node, true);
+      await evictPods(site, node);
       await site.time.sleep(seconds);
-      await send(site, "PATCH", `/api/v1/nodes/${node}`, { spec: { unschedulable: false } });
+      await cordon(site, node, false);
     },
   }),
 
@@ -46,6 +39,30 @@ export const nodeCommands = {
     },
   }),
 };
+
+export function cordon(site: Site, node: string, unschedulable: boolean): Promise<void> {
+  return send(site, "PATCH", `/api/v1/nodes/${node}`, { spec: { unschedulable } });
+}
+
+/** Those of the writers and the queue. @returns a function that throws while the node has one */
+export async function evictPods(site: Site, node: string): Promise<() => Promise<void>> {
+  const list = async (): Promise<readonly Pod["metadata"][]> => {
+    const { items } = await site.server.api<{ items: Pod[] }>(
+      "GET",
+      `/api/v1/pods?fieldSelector=spec.nodeName=${node}`,
+    );
+    const all = items.map(({ metadata }) => metadata);
+    return all.filter(({ namespace }) => namespace === writersNamespace || namespace === queueNamespace);
+  };
+  for (const { name, namespace } of await site.time.until(patienceSeconds, list)) {
+    const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name, namespace } };
+    await send(site, "POST", `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
+  }
+  return async () => {
+    const left = await list();
+    expect(left.length === 0, `${node} still has ${left.map(({ name }) => name).join(", ")}`);
+  };
+}
 
 /** Repeats the request until it succeeds or the object is gone. */
 function send(site: Site, method: "PATCH" | "POST", path: string, body: object): Promise<void> {

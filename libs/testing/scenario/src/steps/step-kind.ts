@@ -23,6 +23,8 @@ export interface Context {
   readonly roles: Readonly<Record<Role, Host>>;
   /** Runs the step's main command. If the step has `interrupt`, the command is first run and killed after so many seconds. */
   readonly operate: (host: Host, ...args: string[]) => Promise<string>;
+  /** How often one call of `operate` may run the command. */
+  readonly commandRunsMax: number;
   /** The step has failed before. */
   readonly isRepeated: boolean;
   /** From the start of the round. */

@@ -18,13 +18,15 @@ export async function deployShop(site: Site): Promise<void> {
     containers: [{ name: "db", ...idleContainer, volumeMounts: [{ name: "data", mountPath: "/data" }] }],
   };
   const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Mi" } } };
+  // Its pods select their node, so `status` would report that no other fits a standby.
+  const optOut = site.databases.size > 0 && { annotations: { "triarch.dev/standby": "never" } };
   const spec = {
     replicas: claims.length,
     podManagementPolicy: "Parallel",
     persistentVolumeClaimRetentionPolicy: { whenDeleted: "Delete" },
     selector: { matchLabels: labels },
     template: { metadata: { labels }, spec: pod },
-    volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }],
+    volumeClaimTemplates: [{ metadata: { name: "data", ...optOut }, spec: claim }],
   };
   await server.ensure("/api/v1/namespaces", { metadata: { name: "shop" } });
   await server.ensure(setsPath, { metadata: { name: "db" }, spec });

@@ -27,9 +27,10 @@ export function workloadOf(pod: string): string {
 }
 
 /** It may be repeated. */
-export async function deployWriters({ server, agent, writers }: Site): Promise<void> {
+export async function deployWriters({ server, agent, writers, databases }: Site): Promise<void> {
   if (writers.size > 0) await server.ensure("/api/v1/namespaces", { metadata: { name: writersNamespace } });
   for (const [name, writer] of writers) {
+    if (databases.has(name)) continue;
     if (writer.volume === "shared") await server.ensure("/api/v1/persistentvolumes", sharedVolumeOf(name, writer));
     await server.ensure(`${writersPath}/persistentvolumeclaims`, claimOf(name, writer));
     if (writer.owner !== "none") await server.ensure(ownerPaths[writer.owner], ownerOf(name, writer, agent.name));
