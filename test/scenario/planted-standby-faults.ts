@@ -7,7 +7,7 @@ const [library, kubelet] = ["libs/node/volumes/src/standby", "apps/kubelet/src/c
 
 /** The step is alone in its round, and acts on a first database that writes all the time and is never promoted by itself. */
 function fault(name: string, step: string, edit: Edit, finding: RegExp): PlantedFault {
-  const database = "database [^\\n]*lag=15s promote=never writes=steady";
+  const database = "database [^\\n]*lag=15s promote=never writes=steady [^\\n]*";
   const scenario = new RegExp(`^cluster [^\\n]*pace=slow[^\\n]*\\n${database}\\n.*\\n${step}[^&\\n]*\\n$`, "s");
   return { name, edits: [edit], rounds: 1, firstSeed: firstDatabaseSeed, scenario, finding };
 }

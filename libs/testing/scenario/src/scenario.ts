@@ -44,6 +44,7 @@ export const databaseChoices = {
   lag: ["15s", "15s", "60s"],
   promote: ["never", "3m"],
   writes: ["steady", "steady", "bursts"],
+  files: ["small", "large"],
 } as const;
 export type DatabaseSpec = Chosen<typeof databaseChoices>;
 

@@ -60,14 +60,14 @@ export async function deployDatabases(site: Site): Promise<void> {
 }
 
 /** The pool destroys a machine that is down, so it would take the later files along. */
-function podOf(claims: readonly string[], { writes }: DatabaseSpec): object {
+function podOf(claims: readonly string[], { writes, files }: DatabaseSpec): object {
   const nodeSelectorTerms = [{ matchExpressions: [{ key: "triarch.dev/pool", operator: "DoesNotExist" }] }];
   const volumeMounts = claims.map((name) => ({ name, mountPath: `/data/${name}` }));
   return {
     terminationGracePeriodSeconds: 5,
     affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
     volumes: claims.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
-    containers: [{ name: "database", image, command: ["database", writes], volumeMounts }],
+    containers: [{ name: "database", image, command: ["database", writes, files], volumeMounts }],
   };
 }
 

@@ -9,10 +9,14 @@ import { reportingErrors, type Surroundings, type Tool } from "./tool.ts";
 import { cp, rsync, tar } from "./tools/copiers.ts";
 import { fileTools } from "./tools/file-tools.ts";
 import { find } from "./tools/find.ts";
+import { sed } from "./tools/sed.ts";
 import { wrappers } from "./tools/wrappers.ts";
+import { xfsIo } from "./tools/xfs-io.ts";
 import { View } from "./view.ts";
 
-const tools = new Map<string, Tool>(Object.entries({ ...fileTools, ...wrappers, bash, cp, find, rsync, tar }));
+const tools = new Map<string, Tool>(
+  Object.entries({ ...fileTools, ...wrappers, bash, cp, find, rsync, sed, tar, xfs_io: xfsIo }),
+);
 
 export function installShell(computer: Computer): void {
   for (const name of tools.keys()) computer.programs.set(name, { main: (platform) => main(computer, platform) });

@@ -46,7 +46,7 @@ t.test("a script has the output and the exit code that it has in bash", async (t
 
 t.test("a script that the model does not cover crashes, whatever it does with errors", async (t) => {
   const { start, runFor, crashes } = bootWithShell();
-  for (const text of ["sed p || true", "rm -i x || true", "echo $((1 + 1))"]) start("bash", ...flags, text);
+  for (const text of ["awk 1 || true", "rm -i x || true", "echo $((1 + 1))"]) start("bash", ...flags, text);
   await runFor(100);
   t.strictSame(crashes, ["bash", "bash", "bash"]);
 });

@@ -1,5 +1,6 @@
 // cp, rsync and tar. Only cp, which clones or links, takes no time for a file's content.
 import { posix } from "node:path";
+import { deflateSync, inflateSync } from "node:zlib";
 import { Input } from "../streams.ts";
 import { unmodelled } from "../syntax.ts";
 import { parseArguments, reportingErrors, type Surroundings, type Tool } from "../tool.ts";
@@ -12,7 +13,7 @@ const ignoredByTar =
   /^(-p|--null|--sparse|--file=-|--(format|xattrs|acls|numeric|warning|no-unquote|delay|ignore-zeros|same-|preserve).*)$/;
 
 export const cp: Tool = async (args, around) => {
-  const { options, operands } = parseArguments(args, "-a -l -x -T -t: --reflink --parents");
+  const { options, operands } = parseArguments(args, "-a -l -x -T -t: --reflink --parents --attributes-only");
   const [{ view }, folder] = [around, options.get("-t")];
   if (options.has("--parents") !== (folder !== undefined)) unmodelled(`cp ${args.join(" ")}`);
   let exitCode = 0;
@@ -20,9 +21,12 @@ export const cp: Tool = async (args, around) => {
     const target = folder === undefined ? (operands[1] ?? "") : posix.join(folder, source);
     const copy = async (): Promise<void> => {
       await view.call(source, (calls, outside) => calls.lstat(outside));
-      await copyTree(view, { source, target }, (member, from) =>
-        options.has("-l") ? link(view, from, member.path) : writeMember(view, member),
-      );
+      await copyTree(view, { source, target }, async (member, from) => {
+        if (options.has("-l")) return link(view, from, member.path);
+        if (!options.has("--attributes-only")) return writeMember(view, member);
+        const exists = (await view.find(member.path)) !== undefined;
+        return exists ? restoreAttributes(view, member) : writeMember(view, { ...member, content: "" });
+      });
     };
     exitCode = (await reportingErrors("cp", around, copy)) || exitCode;
   }
@@ -39,7 +43,7 @@ export const rsync: Tool = async (args, around) => {
     const isSame =
       present?.sizeBytes === member.content.length &&
       (options.has("--size-only") || present.mtimeMs === member.mtimeMs);
-    if (isSame) return;
+    if (isSame) return restoreAttributes(view, member);
     if (!options.has("--link-dest")) return writeMember(view, member, () => awaitCopy(around));
     if (present !== undefined) await view.call(member.path, (calls, outside) => calls.unlink(outside));
     await link(view, from, member.path);
@@ -77,7 +81,9 @@ export const tar: Tool = async (args, around) => {
       for await (const [name] of walk(view, path, depthMax)) {
         const member = await readMember(view, name);
         if (member.content !== "") await awaitCopy(around);
-        await print(`${JSON.stringify({ ...member, content: btoa(member.content) })}\n`);
+        await print(
+          `${JSON.stringify({ ...member, content: deflateSync(Buffer.from(member.content, "latin1")).toString("base64") })}\n`,
+        );
       }
     };
     hasFailed = (await reportingErrors("tar", around, archive)) !== 0 || hasFailed;
@@ -91,7 +97,10 @@ async function extract(view: View, file: string | undefined, around: Surrounding
   let line = await input.record("\n");
   for (; line.isWhole; line = await input.record("\n")) {
     const stored = JSON.parse(line.text) as Member;
-    await writeMember(view, { ...stored, content: atob(stored.content) });
+    await writeMember(view, {
+      ...stored,
+      content: inflateSync(Buffer.from(stored.content, "base64")).toString("latin1"),
+    });
     if (stored.type === "d") folders.push(stored);
   }
   for (const folder of folders) await restoreAttributes(view, folder);

@@ -64,7 +64,8 @@ export const fileTools: Readonly<Record<string, Tool>> = {
     const [source = "", target = ""] = operands;
     await view.call(target, (calls, path) => {
       if (options.has("-f")) ignoring(["ENOENT"], () => calls.unlink(path));
-      if (options.has("-s")) calls.symlink(source, path);
+      // The disk follows links, and knows no sandbox.
+      if (options.has("-s")) calls.symlink(source.startsWith("/") ? view.outside(source) : source, path);
       else calls.link(view.outside(source), path);
     });
   },
@@ -72,11 +73,6 @@ export const fileTools: Readonly<Record<string, Tool>> = {
     const { options, operands } = parseArguments(args, "-r -f --one-file-system");
     if (!options.has("-f")) unmodelled("rm without -f");
     for (const path of operands) await remove(view, path, options.has("-r"));
-  },
-  /** A capture starts it in advance, and has commands for it only if a file has 1 MiB or more. */
-  async xfs_io(_args, { stdin }) {
-    const commands = await stdin.read();
-    if (commands !== "") unmodelled(`the commands of xfs_io: ${commands}`);
   },
   async sync(args, { view }) {
     const { options, operands } = parseArguments(args, "-f");
