@@ -13,7 +13,6 @@ const simulatedFolders = [
 ];
 /** These act on the real machine wherever they run, so no simulated scenario may reach them. */
 const unsimulatedFiles = [
-  "apps/apiserver/src/volume-gateway.ts",
   "apps/triarch/src/testing/**",
   "apps/kubelet/src/volumes/isolation/file-helper.ts",
   "libs/clients/client/src/credentials.ts",

@@ -1,5 +1,9 @@
 // The entry point of the process that moves the files of volumes between an API server and the backups.
 import { runVolumeGateway } from "@triarch/backups";
-import { systemPlatform } from "@triarch/platform";
+import { systemPlatform, type Platform } from "@triarch/platform";
 
-await runVolumeGateway(systemPlatform);
+export function main(platform: Platform): Promise<void> {
+  return runVolumeGateway(platform);
+}
+
+if (import.meta.main) await main(systemPlatform);
