@@ -10,6 +10,7 @@ import {
   volumeAnnotations,
   volumeCopies,
   volumeStandby,
+  withFileRestore,
   withVolumeAnnotations,
   type Node,
   type PersistentVolume,
@@ -352,6 +353,39 @@ t.test("a volume returns to a later holder that the store has forgotten, but to 
     return world.holders;
   };
   t.same([holdersAfterReportOf("b"), holdersAfterReportOf("c")], ["b", "a"]);
+});
+
+t.test("the holder that the store names can vouch for the node to which it has handed the volume", async (t) => {
+  const holdersAfterWordOf = (name: string) => {
+    const world = new World().settle();
+    const reportOf = (fields: object) =>
+      JSON.stringify({ copies: [...world.volumes.keys()].map((volume) => ({ volume, generation: 1, ...fields })) });
+    world.on("c").annotations[copyReportAnnotation] = reportOf({ kind: "former" });
+    world.on(name).annotations[copyReportAnnotation] = reportOf({ kind: "standby", holder: "c" });
+    world.on("a").annotations[localPath.restoredAnnotation] = "all,data=missing,log=missing";
+    world.control();
+    return world.holders;
+  };
+  t.same([holdersAfterWordOf("a"), holdersAfterWordOf("b")], ["c", "a"]);
+});
+
+t.test("only right after a restore does a later holder get a volume whose directory is not missing", async (t) => {
+  const holdersAfter = (onlyIfMissing: boolean | undefined) => {
+    const world = new World().settle();
+    const copies = [...world.volumes.keys()].map((volume) => ({ volume, kind: "former", generation: 1 }));
+    world.on("b").annotations[copyReportAnnotation] = JSON.stringify({ copies });
+    world.on("a").isReady = false;
+    for (const [name, volume] of onlyIfMissing === undefined ? [] : world.volumes) {
+      const source = { kind: "backup", repository: `n/${name}/${name}` } as const;
+      world.volumes.set(
+        name,
+        withFileRestore(volume, { id: "restore", source, ...(onlyIfMissing && { onlyIfMissing }) }),
+      );
+    }
+    world.control();
+    return world.holders;
+  };
+  t.same([true, false, undefined].map(holdersAfter), ["b", "a", "a"]);
 });
 
 t.test("a volume that got other files begins a generation, also without a standby", async (t) => {

@@ -122,7 +122,8 @@ export class Leftovers {
     if (home.kind === "plain" || this.#shelves.find(home.root, name, "standby") !== undefined)
       return this.#shelves.move(shelved, "retired");
     const copy = { id, atMs: parseInt(id, 10) || 0, isPoint: true };
-    await writeRecord(platform, home, { lineage: record.lineage, generation: record.generation, copy }, signal);
+    const { lineage, generation } = record;
+    await writeRecord(platform, home, { lineage, generation, copy, holder: localPathNode(volume) }, signal);
     await pools.get(home.root)?.quotas?.limit(home.data, undefined);
     await this.#shelves.move(shelved, "standby");
     await discard(platform, join(home.work, "sent"), signal);

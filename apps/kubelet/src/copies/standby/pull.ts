@@ -1,7 +1,7 @@
 // One update of the standbys of volumes that share a pod. They get one moment of all, or none.
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { standbyPath, type ChangesRequest, type PersistentVolume } from "@triarch/apimachinery";
+import { localPathNode, standbyPath, type ChangesRequest, type PersistentVolume } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { addStandby, failureText, Inbox, shortageOf, spareBytesOf, VolumeError, type Shelved } from "@triarch/volumes";
 import type { CopiesContext } from "../copies-context.ts";
@@ -97,7 +97,7 @@ export class Pull {
           });
           staged.push(standby);
           await inboxOf(standby, this.#signal).stage(archive, {
-            record: { lineage, generation, copy },
+            record: { lineage, generation, copy, holder: localPathNode(volume) },
             isPartial,
             shape,
           });

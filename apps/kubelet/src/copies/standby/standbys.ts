@@ -17,7 +17,7 @@ import { Pull, UnfitError } from "./pull.ts";
 import type { Shelves } from "./shelves.ts";
 import { restMsAfter } from "./standby-plan.ts";
 
-type Progress = Omit<CopyReport, "volume" | "kind" | "generation" | "lineage" | "copy" | "atMs">;
+type Progress = Omit<CopyReport, "volume" | "kind" | "generation" | "lineage" | "holder" | "copy" | "atMs">;
 
 interface Standby {
   /** The holder and the handover's phase that the rest is about. */
@@ -99,13 +99,14 @@ export class Standbys {
     return [...new Set([...shelved.keys(), ...this.#states.keys()])].sort().map((name) => {
       const { record, pending } = shelved.get(name) ?? {};
       const copy = pending === undefined && record?.copy?.isPoint === true ? record.copy : undefined;
-      const { lineage, generation } = record ?? {};
+      const { lineage, generation, holder } = record ?? {};
       const atMs = copy && Math.max(copy.atMs, this.#currentAtMs(name, copy.id));
       return {
         volume: name,
         kind: "standby",
         lineage,
         generation,
+        holder,
         copy: copy?.id,
         atMs,
         ...this.#states.get(name)?.progress,

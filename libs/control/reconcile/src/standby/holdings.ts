@@ -10,7 +10,6 @@ import {
   keepsStandbys,
   localPathNode,
   missingPartOf,
-  placedOn,
   volumeReportOf,
   withHolding,
   type Holding,
@@ -25,6 +24,7 @@ import { claimKeyOf } from "../volume-fit.ts";
 import { nameOf } from "../workload.ts";
 import { startHandover } from "./handover-start.ts";
 import { advanceHandover, latestGeneration, withKeepers } from "./handover-steps.ts";
+import { formersOf, returnToLaterHolder } from "./forgotten-holders.ts";
 import { groupsOf, podsOf, type Group, type HoldingFacts, type VolumeWrite } from "./holding-facts.ts";
 import { wholeCopyOn } from "./promotion.ts";
 import { StandbyChoice, type Choice } from "./standby-choice.ts";
@@ -135,25 +135,11 @@ function withCopies(
     return name === holding.standby || name === localPathNode(volume) || mayHaveOne;
   });
   const next = { ...holding, keepers, discards: undefined };
-  const formers = reporting
-    .flatMap((node) => {
-      // Any node can report a copy.
-      const isKnown = node !== holder && keepers.includes(nameOf(node));
-      const report = isKnown ? copyReportOf(node, volume, "former") : undefined;
-      return report === undefined ? [] : [{ node, generation: report.generation ?? 0 }];
-    })
-    .toSorted((left, right) => right.generation - left.generation);
+  const formers = formersOf(volume, holder, reporting, keepers);
   const [report, restore] = [volumeReportOf(holder, volume), fileRestoreOf(volume)];
-  if (missingPartOf(volume, holder) !== undefined) {
-    // The store has gone back to before a handover.
-    const later = formers.find(({ generation }) => generation > holding.generation);
-    if (later === undefined || (typeof restore === "object" && !restore.onlyIfMissing))
-      return { volume: withHolding(volume, next) };
-    const message = `${nameOf(volume)} had moved to ${nameOf(later.node)}, which still has its files`;
-    const returned = { ...next, generation: latestGeneration(holding, later.generation), standby: undefined };
-    const event = { type: "Normal", reason: "VolumeMoved", message } as const;
-    return { volume: withHolding(placedOn(later.node, volume), returned), event };
-  }
+  const returned = returnToLaterHolder(volume, holder, next, formers);
+  if (returned !== undefined) return returned;
+  if (missingPartOf(volume, holder) !== undefined) return { volume: withHolding(volume, next) };
   // A copy is given up only on the evidence that the holder has the volume.
   if (holder === undefined || !isReady(holder) || report?.lineage === undefined || restore !== undefined)
     return { volume: withHolding(volume, next) };

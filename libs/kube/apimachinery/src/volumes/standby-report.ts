@@ -15,6 +15,8 @@ export interface CopyReport {
   readonly kind: "standby" | "former" | "aside";
   readonly generation?: number | undefined;
   readonly lineage?: string | undefined;
+  /** Of a standby: the node that held the volume when it was last updated. A restored store may have forgotten that one. */
+  readonly holder?: string | undefined;
   /** Of a standby. Absent until it is whole, and one moment of the volume. */
   readonly copy?: string | undefined;
   /** A standby: the volume was equal to it at this time. Files that are `aside`: when they were set aside. */
@@ -69,6 +71,7 @@ function parseReport(value: unknown): readonly CopyReport[] {
       kind,
       generation: countOf(given["generation"]),
       lineage: wordOf(given["lineage"]),
+      holder: wordOf(given["holder"]),
       copy: wordOf(given["copy"]),
       atMs: countOf(given["atMs"]),
       caughtUpFor: wordOf(given["caughtUpFor"]),

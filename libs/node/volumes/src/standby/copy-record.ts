@@ -12,6 +12,8 @@ export interface CopyRecord {
   readonly generation: number;
   /** Counts only for a standby. `isPoint`: it is one moment of the volume. */
   readonly copy?: { readonly id: string; readonly atMs: number; readonly isPoint: boolean } | undefined;
+  /** Of a standby: the node that held the volume when it was last updated. */
+  readonly holder?: string | undefined;
   /** The id of the handover with which it became the volume. */
   readonly arrivedFor?: string | undefined;
 }

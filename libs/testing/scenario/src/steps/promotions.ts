@@ -1,9 +1,11 @@
 // The loss of the machine that holds a database's volumes, which returns after its standby has taken over.
 import { messageOf } from "@triarch/base";
+import type { Chosen } from "../choices.ts";
 import { lastLines } from "../site/host.ts";
 import type { Site } from "../site/site.ts";
 import { demand } from "../violation.ts";
 import { firstClaimOf, storageOf } from "../workload/databases.ts";
+import type { Undo } from "../world.ts";
 import { awaitStage, databaseNumbers, expectElsewhere, strike, targetOf, type Target } from "./database-target.ts";
 import { accident, type Context } from "./step-kind.ts";
 
@@ -17,46 +19,23 @@ const rebootSeconds = 5;
 const promotionSeconds = 150;
 const pollSeconds = 5;
 
+const mannerChoices = {
+  during: ["none", "receiving", "applying", "applying"],
+  also: ["none", "power-cut", "kill"],
+  scope: ["claim", "node"],
+  interrupt: [0, 0, 0, 1, 2],
+} as const;
+
 export const promotions = {
   /** By the guide. The holder loses its power `during` a stage of an update, and the standby may suffer `also`. */
   promote: accident({
-    choices: {
-      database: databaseNumbers,
-      during: ["none", "receiving", "applying", "applying"],
-      also: ["none", "power-cut", "kill"],
-      scope: ["claim", "node"],
-      interrupt: [0, 0, 0, 1, 2],
-    },
+    choices: { database: databaseNumbers, ...mannerChoices },
     uses: ["machines", "members"],
     weight: 4,
-    async run({ database, during, also, scope, interrupt }, context) {
-      const { site } = context;
-      const target = await targetOf(site, database);
+    async run({ database, ...manner }, context) {
+      const target = await targetOf(context.site, database);
       if (target === undefined) return;
-      const { name, holder, standby, volume } = target;
-      if (during !== "none") {
-        await awaitStage(site, updateSeconds, async () =>
-          storageOf(standby).workOf(volume).includes(stageFolders[during]),
-        );
-        await site.time.sleep(intoStageSeconds);
-      }
-      const [powerOn, reboot] = await Promise.all([
-        strike(context, [holder], "power-cut"),
-        also === "none" ? undefined : strike(context, [standby], also),
-      ]);
-      await site.time.sleep(rebootSeconds);
-      await reboot?.();
-      const args = [
-        "volume",
-        "promote",
-        scope === "claim" ? firstClaimOf(site, name) : `--from=${holder.name}`,
-        "--yes",
-      ];
-      let seconds = interrupt || undefined;
-      await awaitPromotion(context, target, async () => {
-        await site.server.triarch("host", "confirm-off", holder.name);
-        if (await promote(site, args, seconds)) seconds = undefined;
-      });
+      const powerOn = await loseAndPromote(context, target, manner);
       await powerOn();
     },
   }),
@@ -77,6 +56,33 @@ export const promotions = {
     },
   }),
 };
+
+/** @returns the function that turns the lost machine on */
+export async function loseAndPromote(
+  context: Context,
+  target: Target,
+  { during, also, scope, interrupt }: Chosen<typeof mannerChoices>,
+): Promise<Undo> {
+  const { site } = context;
+  const { name, holder, standby, volume } = target;
+  if (during !== "none") {
+    await awaitStage(site, updateSeconds, async () => storageOf(standby).workOf(volume).includes(stageFolders[during]));
+    await site.time.sleep(intoStageSeconds);
+  }
+  const [powerOn, reboot] = await Promise.all([
+    strike(context, [holder], "power-cut"),
+    also === "none" ? undefined : strike(context, [standby], also),
+  ]);
+  await site.time.sleep(rebootSeconds);
+  await reboot?.();
+  const args = ["volume", "promote", scope === "claim" ? firstClaimOf(site, name) : `--from=${holder.name}`, "--yes"];
+  let seconds = interrupt || undefined;
+  await awaitPromotion(context, target, async () => {
+    await site.server.triarch("host", "confirm-off", holder.name);
+    if (await promote(site, args, seconds)) seconds = undefined;
+  });
+  return powerOn;
+}
 
 /** Another step may cost the quorum, the proof or the standby. Without one, the whole copy that it had must take over. */
 async function awaitPromotion({ site, others }: Context, target: Target, act?: () => Promise<void>): Promise<void> {
