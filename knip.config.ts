@@ -31,6 +31,7 @@ const rootEntries = [
   "test/mutants/core-simulation.ts",
   "test/power-loss/member.ts",
   "test/scenario/{isolated,simulated,test-file}.ts",
+  "test/scenario/simulated-{assembly,pod-directories,pool}.ts",
   "test/scheduler/hollow-node-group.ts",
   "test/simulation/worker.ts",
   "test/support/server-child.ts",

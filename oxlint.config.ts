@@ -259,7 +259,7 @@ const overrides: OxlintOverride[] = [
   {
     // A thread's entry point needs no exception, because `runIfThread` passes it the platform.
     files: simulatedFolders.map((folder) => `${folder}/src/**/*.ts`),
-    excludeFiles: [...unsimulatedFiles, "apps/*/src/main.ts"],
+    excludeFiles: [...unsimulatedFiles, "apps/*/src/main.ts", "apps/apiserver/src/volume-gateway.ts"],
     rules: { "effects/no-system-platform": "error" },
   },
   {

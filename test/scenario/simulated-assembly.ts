@@ -6,6 +6,7 @@ import { assemble as assembleHollow } from "../../apps/kubelet/src/assemble.ts";
 import { directRunner } from "../../apps/kubelet/src/volumes/isolation/isolated-files.ts";
 import { LocalVolumes } from "../../apps/kubelet/src/volumes/local-volumes.ts";
 import { NodeDirectories } from "../../apps/kubelet/src/volumes/node-directories.ts";
+import { ObjectWatches } from "../../apps/kubelet/src/volumes/object-watches.ts";
 import { VolumeManager } from "../../apps/kubelet/src/volumes/volume-manager.ts";
 import { cgroupRoot, storageOf } from "./simulated-storage.ts";
 
@@ -27,6 +28,7 @@ export const assemble: typeof assembleHollow = async (platform, options, api) =>
     ...api,
     ...context,
     client,
+    watches: new ObjectWatches(platform, options),
     localVolumes,
     nodeReporter: parts.agent,
   });
