@@ -1,4 +1,4 @@
-// `find ROOT` with `-type`, `-name`, `!`, `-o` and `-printf`.
+// `find ROOT` with `-type`, `-name`, `-size`, `-links`, `!`, `-o` and `-printf`. No file may reach an `-exec`.
 import { posix } from "node:path";
 import { SymbolicLink, type Inode } from "../../disk/inode.ts";
 import { unmodelled } from "../syntax.ts";
@@ -25,6 +25,7 @@ function printed(expression: readonly string[], path: string, inode: Inode): str
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     if (word === "-o") holds = true;
     else if (word === "!") isNegated = true;
+    else if (word === "-exec") return holds ? unmodelled(`find -exec for ${path}`) : "";
     else {
       const operand = rest.shift() ?? "";
       if (word !== "-printf") holds &&= passes(word, operand, path, inode) !== isNegated;
@@ -37,6 +38,8 @@ function printed(expression: readonly string[], path: string, inode: Inode): str
 
 function passes(test: string, operand: string, path: string, inode: Inode): boolean {
   if (test === "-type") return typeOf(inode) === operand;
+  if (test === "-links") return inode.linkCount === Number(operand);
+  if (test === "-size" && /^\+\d+M$/.test(operand)) return inode.sizeBytes > parseInt(operand, 10) * 2 ** 20;
   return test === "-name" && operand === ".*" ? posix.basename(path).startsWith(".") : unmodelled(`find ${test}`);
 }
 
