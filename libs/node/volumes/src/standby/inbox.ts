@@ -114,7 +114,7 @@ held=$1
 if [ -s /in/patches ] && [ ! -e /in/held ]; then mkdir -p -- "$held"; each_patch hold; : > /in/held; fi
 if [ ! -e /in/applied ]; then
   (cd /data; xargs -0 -r rm -rf --) < /in/removals
-  (cd /in/data; find . -type f -size +64M -links 1 -exec cp --parents --reflink=never -t /data -- {} +)
+  (cd /in/data; find . -type f -size +64M -links 1 -exec cp --parents --reflink=never -t /data -- '{}' +)
   merge /in/data /data
   if [ -s /in/patches ]; then
     sed -n '${spanCommands}' /in/spans | (${xfsIo('"$held"', true, ">/dev/null")})
