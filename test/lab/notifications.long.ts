@@ -44,7 +44,11 @@ async function awaitHealthy(via: LabHost): Promise<void> {
 }
 
 async function expectNone(t: Test, site: Site): Promise<void> {
-  for (const box of boxes) t.same(await unread(site, box), [], `no message at ${box}`);
+  for (const box of boxes) {
+    const mails = await unread(site, box);
+    site.seen[box] += mails.length;
+    t.same(mails, [], `no message at ${box}`);
+  }
 }
 
 interface Failure {

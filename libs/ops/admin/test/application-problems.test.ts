@@ -165,6 +165,8 @@ t.test("or for a claim", async (t) => {
     "machine/w1 StatefulSet shop/db is down, because claim shop/data is on w1, which is in maintenance; end that with `triarch host maintenance w1 off`",
   );
   t.match(await linesOf({ nodes: [nodeOf("w1", { unschedulable: true })] }), /^machine\/w1 .*`kubectl uncordon w1`$/);
+  const pressed = [{ name: "w1", ready: true, pressures: ["DiskPressure"] }];
+  t.match(await linesOf({ readiness: pressed }), /^machine\/w1 .* which has DiskPressure; free space on w1/);
   t.match(await linesOf({ claims: [{ ...data, missing: "directory" }] }), /^claim\/shop\/data .* are missing/);
   t.match(await linesOf({ claims: [{ ...data, missing: "node" }] }), /^machine\/w1 .* are missing/);
   const moving = { claims: [{ ...data, handover: "moving" }] };

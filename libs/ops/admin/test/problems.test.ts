@@ -242,6 +242,11 @@ t.test("the symptoms of a lost quorum, and of a dead bucket, have one subject ea
   t.strictSame(subjectsOf(backup(3 * hourMs, { error: "connection refused" })), ["backups"]);
 });
 
+t.test("a snapshot that fails on a full disk is a symptom of that machine", async (t) => {
+  const nodes = [{ ...node, name: "s1", ready: true, pressures: ["DiskPressure"] }];
+  t.strictSame(subjectsOf({ ...backup(0, { error: "no space" }), api: { ...api, nodes } }), ["machine/s1"]);
+});
+
 t.test("members without a leader are queried again, with more patience", async (t) => {
   const timeoutsUntil = async (leadsAfter: number): Promise<readonly number[]> => {
     const timeoutsMs: number[] = [];

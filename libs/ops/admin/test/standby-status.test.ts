@@ -38,7 +38,13 @@ t.test("a standby is a problem when it fails, is twice its lag behind, or cannot
     copyOf("failing", 9_000, { problem: "the disk is full" }),
     copyOf("restored", 9_000, { lineage: "earlier" }),
   ];
-  const { problems, lines } = await statusOf(volumes, [nodeWith("w1"), nodeWith("w2", copies)]);
+  const { problems, lines, listing } = await statusOf(volumes, [nodeWith("w1"), nodeWith("w2", copies)]);
+  for (const name of ["w1", "w2"])
+    t.equal(
+      standbyProblems(listing, startMs, { absent: [], full: [name] })[0]?.subject,
+      `machine/${name}`,
+      "a full disk",
+    );
   t.equal(problems.length, 4);
   t.match(problems, [
     /^volumeStandbyBehind: claim shop.failing on w1: .*the disk is full; it is 9s behind/,

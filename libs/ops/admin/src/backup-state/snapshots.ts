@@ -19,7 +19,7 @@ import { durationText } from "@triarch/reporting";
 import { historyRisks, sharingProblems } from "./histories.ts";
 import { recipientsOfBackups } from "./recipients.ts";
 import { backupRisks, type BackupRisk } from "./risks.ts";
-import type { StatusProblem } from "../cluster/problem.ts";
+import type { ProblemSubject, StatusProblem } from "../cluster/problem.ts";
 import { deploymentOf } from "../deployment/deployment.ts";
 
 export interface ScheduleReport {
@@ -118,13 +118,12 @@ export function keyText(schedule: SnapshotSchedule, leader: LeaderRecord | undef
   return ", with keys that only the servers have";
 }
 
-export function backupProblems({
-  backups,
-  nowMs,
-}: {
-  readonly backups: ScheduleReport | undefined;
-  readonly nowMs: number;
-}): readonly StatusProblem[] {
+/** @param full the machines whose disk is full */
+export function backupProblems(
+  { backups, nowMs }: { readonly backups: ScheduleReport | undefined; readonly nowMs: number },
+  full: readonly string[] = [],
+): readonly StatusProblem[] {
+  const subjectOn = (member = ""): ProblemSubject => (full.includes(member) ? `machine/${member}` : "backups");
   const { schedule, last, destinations = [], gap, drill } = backups ?? {};
   if (schedule === undefined || last === undefined) return [];
   const remedy = "take one now with `triarch snapshot save`, and see `triarch snapshot schedule`";
@@ -133,7 +132,7 @@ export function backupProblems({
   const problems = sharingProblems(destinations);
   if (last.error !== undefined) {
     const message = `the last scheduled snapshot failed on ${last.member}: ${last.error}`;
-    problems.push({ code: "backupFailed", subject: "backups", message, remedy });
+    problems.push({ code: "backupFailed", subject: subjectOn(last.member), message, remedy });
   }
   if (last.goodAtMs !== undefined && ageMs > 2 * schedule.intervalMs + graceMs) {
     const message = `the last good snapshot is ${durationText(ageMs)} old, and one is due every ${durationText(schedule.intervalMs)}`;
@@ -149,7 +148,7 @@ export function backupProblems({
     const message = `backups from ${member} to ${location} are failing${since}: ${error}`;
     problems.push({
       code: "backupFailed",
-      subject: "backups",
+      subject: subjectOn(member),
       message,
       remedy: "correct the cause; they continue by themselves",
     });

@@ -15,7 +15,8 @@ import { readWorkloadProblems } from "./workload-problems.ts";
 /** What the rest of the status has found. A part is undefined if it could not be read. */
 export interface Scene {
   readonly nodes: readonly Node[];
-  readonly readiness: readonly { readonly name: string; readonly ready: boolean }[] | undefined;
+  readonly readiness:
+    readonly { readonly name: string; readonly ready: boolean; readonly pressures?: readonly string[] }[] | undefined;
   readonly lifecycle: Pick<LifecycleProgress, "maintenance">;
   readonly claims: readonly ClaimFacts[] | undefined;
 }
@@ -29,7 +30,9 @@ export async function readApplicationProblems(
   const nowMs = platform.clock.nowMs();
   const readyNodes = scene.then((found) => {
     const machines = machinesOf(found);
-    const working = (found.readiness ?? []).filter(({ name }) => (machines.get(name) ?? "cordoned") === "cordoned");
+    const working = (found.readiness ?? []).filter(
+      ({ name }) => !["notReady", "maintenance"].includes(machines.get(name) ?? ""),
+    );
     return readyNodesOf(found.nodes, new Set(working.map(({ name }) => name)));
   });
   const [{ readiness, claims }, addons = [], workloads, certificates] = await Promise.all([
@@ -62,9 +65,10 @@ function obstaclesOf(scene: Scene, nowMs: number): Obstacles {
 function machinesOf({ nodes, readiness = [], lifecycle }: Scene): Obstacles["machines"] {
   const inMaintenance = new Set((lifecycle.maintenance?.hosts ?? []).filter(isAdmitted).map(({ name }) => name));
   const cordoned = new Set(nodes.filter(({ spec }) => spec?.unschedulable === true).map(nameOf));
-  const states = readiness.flatMap(({ name, ready }): [string, MachineState][] => {
+  const states = readiness.flatMap(({ name, ready, pressures = [] }): [string, MachineState][] => {
     if (!ready) return [[name, "notReady"]];
     if (inMaintenance.has(name)) return [[name, "maintenance"]];
+    if (pressures.includes("DiskPressure")) return [[name, "diskFull"]];
     return cordoned.has(name) ? [[name, "cordoned"]] : [];
   });
   return new Map(states.toSorted(([left], [right]) => left.localeCompare(right)));

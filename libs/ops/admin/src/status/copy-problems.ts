@@ -37,11 +37,13 @@ const reported: Readonly<Partial<Record<VolumeProblemCode, Finding>>> = {
  * Claims of one node that have the same finding share a line. A node that is not ready has a problem of its own, and one
  * that makes no copies has none.
  * @param location where volumes are saved, if they are
+ * @param full the machines whose disk is full
  */
 export function copyProblems(
   claims: readonly ClaimFacts[],
   location: string | undefined,
   nowMs: number,
+  full: readonly string[] = [],
 ): readonly StatusProblem[] {
   const findings = claims.flatMap((facts) => {
     if (facts.kind === "foreign" || facts.nodeState !== "ready") return [];
@@ -50,7 +52,7 @@ export function copyProblems(
       ...finding,
       claim: facts.claim,
       node: facts.node,
-      subject: subjectOf(finding, facts),
+      subject: subjectOf(full.includes(facts.node) ? "node" : finding.cause, facts),
     }));
   });
   return (Object.keys(remedies) as Finding["code"][]).flatMap((code) => {
@@ -70,7 +72,7 @@ export function copyProblems(
   });
 }
 
-function subjectOf({ cause }: Finding, { claim, node }: LocalClaim): ProblemSubject {
+function subjectOf(cause: Finding["cause"], { claim, node }: LocalClaim): ProblemSubject {
   if (cause === "claim") return claimSubject(claim);
   return cause === "node" ? `machine/${node}` : cause;
 }

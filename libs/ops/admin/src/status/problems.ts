@@ -20,7 +20,7 @@ import { lifecycleProblems } from "./lifecycle-problems.ts";
 import { memberProblems } from "./members.ts";
 import { rotationProblems } from "./rotation-problems.ts";
 import { standbyProblems } from "./standby-problems.ts";
-import { absentMachines, attributeToQuorum } from "./subjects.ts";
+import { absentMachines, fullMachines, attributeToQuorum } from "./subjects.ts";
 import { backupProblems } from "../backup-state/snapshots.ts";
 import { virtualIpProblems } from "./virtual-ip.ts";
 import { fillingProblems } from "./filling-claims.ts";
@@ -28,7 +28,7 @@ import { fillingProblems } from "./filling-claims.ts";
 /** Orders the problems: this machine, the store, the hosts, and then those that are not urgent. */
 export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
   const remedy = "try again; if it persists, see the API server's log";
-  const absent = absentMachines(facts);
+  const [absent, full] = [absentMachines(facts), fullMachines(facts)];
   const servers = new Set(
     [...facts.members, ...hostsOf(facts).filter(({ role }) => role === "server")].map(({ name }) => name),
   );
@@ -52,13 +52,13 @@ export function clusterProblems(facts: StatusFacts): readonly StatusProblem[] {
     ...(facts.api?.volumeProblems ?? []),
     ...fullVolumeProblems(claims),
     ...(facts.api?.applicationProblems ?? []),
-    ...standbyProblems(facts.api?.claimListing, facts.nowMs, absent),
+    ...standbyProblems(facts.api?.claimListing, facts.nowMs, { absent, full }),
     ...rolloutProblems(facts),
     ...rotationProblems(facts),
     ...lifecycleProblems(facts),
     ...manifestProblems(facts),
-    ...backupProblems(facts),
-    ...copyProblems(claims, facts.backups?.volumes?.location, facts.nowMs),
+    ...backupProblems(facts, full),
+    ...copyProblems(claims, facts.backups?.volumes?.location, facts.nowMs, full),
   ]);
 }
 

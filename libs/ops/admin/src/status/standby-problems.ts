@@ -13,16 +13,18 @@ const linesPerCodeMax = 10;
 /** A new volume of a cluster with standbys has none yet either. */
 const newVolumeMs = 60_000;
 
-/** @param absent the machines that are down */
+/** The machines that are down, and those whose disk is full. */
+type FailedMachines = Readonly<Record<"absent" | "full", readonly string[]>>;
+
 export function standbyProblems(
   listing: ClaimListing | undefined,
   nowMs: number,
-  absent: readonly string[] = [],
+  failed: FailedMachines = { absent: [], full: [] },
 ): readonly StatusProblem[] {
   const local = (listing?.claims ?? []).filter((facts) => facts.kind !== "foreign");
   const problems = [
     ...lostMachineProblems(local),
-    ...faultProblems(local, nowMs, absent),
+    ...faultProblems(local, nowMs, failed),
     ...(listing?.setAside ?? []).map(setAsideProblem),
   ];
   return [...Map.groupBy(problems, ({ code }) => code)].flatMap(([code, own]) => {
@@ -70,11 +72,7 @@ function lostMachineProblems(claims: readonly LocalClaim[]): readonly StatusProb
 }
 
 /** Claims of one node with the same finding share a line. One whose own node is not ready has another problem. */
-function faultProblems(
-  claims: readonly LocalClaim[],
-  nowMs: number,
-  absent: readonly string[],
-): readonly StatusProblem[] {
+function faultProblems(claims: readonly LocalClaim[], nowMs: number, failed: FailedMachines): readonly StatusProblem[] {
   const findings = claims.flatMap((facts) => {
     const { standby, nodeState, missing, restore, handover } = facts;
     if (standby === undefined || nodeState !== "ready" || (missing ?? restore ?? handover) !== undefined) return [];
@@ -85,7 +83,7 @@ function faultProblems(
     return {
       facts,
       fault,
-      subject: faultSubject(facts, absent),
+      subject: faultSubject(facts, failed),
       text: `on ${facts.node}: ${standbyLack(standby, nowMs)}${age}`,
     };
   });
@@ -110,9 +108,11 @@ function faultProblems(
   });
 }
 
-function faultSubject({ claim, standby }: LocalClaim, absent: readonly string[]): ProblemSubject {
+function faultSubject({ claim, node, standby }: LocalClaim, { absent, full }: FailedMachines): ProblemSubject {
   if (standby?.node !== undefined && (!standby.isNodeReady || absent.includes(standby.node)))
     return `machine/${standby.node}`;
+  const crowded = [node, standby?.node].find((name) => name !== undefined && full.includes(name));
+  if (crowded !== undefined) return `machine/${crowded}`;
   const lacksNode = standby?.node === undefined && standby?.obstacle?.code === "noNode";
   return (lacksNode ? absenceSubject(absent) : undefined) ?? claimSubject(claim);
 }

@@ -14,6 +14,15 @@ export function absentMachines({ members, api }: Pick<StatusFacts, "members" | "
   return [...new Set(absent.map(({ name }) => name))].sort();
 }
 
+/** The machines whose disk is full. Whatever they write fails too, such as points, standbys and snapshots. */
+export function fullMachines({ api }: Pick<StatusFacts, "api">): readonly string[] {
+  const pressed = (api?.nodes ?? []).filter(({ pressures = [] }) => pressures.includes("DiskPressure"));
+  const withFullPool = (api?.claimListing?.claims ?? []).flatMap((facts) =>
+    facts.kind !== "foreign" && facts.problems.some(({ code }) => code === "poolFull") ? facts.node : [],
+  );
+  return [...new Set([...pressed.map(({ name }) => name), ...withFullPool])];
+}
+
 /** For a symptom that any absent machine explains. @returns undefined if none is absent */
 export function absenceSubject([first]: readonly string[]): ProblemSubject | undefined {
   return first === undefined ? undefined : `machine/${first}`;

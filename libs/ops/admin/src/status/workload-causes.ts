@@ -4,7 +4,7 @@ import { claimsOf, conditionOf } from "@triarch/failover";
 import { claimSubject, type ProblemSubject } from "../cluster/problem.ts";
 import type { LocalClaim } from "../volumes/claim-facts.ts";
 
-export type MachineState = "notReady" | "maintenance" | "cordoned";
+export type MachineState = "notReady" | "maintenance" | "cordoned" | "diskFull";
 
 export interface Obstacles {
   /** By name, sorted: the nodes that start no pods. */
@@ -27,6 +27,7 @@ const stateTexts: Readonly<Record<MachineState, string>> = {
   notReady: "is not ready",
   maintenance: "is in maintenance",
   cordoned: "is cordoned",
+  diskFull: "has DiskPressure",
 };
 
 export function isObstructed(facts: LocalClaim, machines: Obstacles["machines"]): boolean {
@@ -78,6 +79,7 @@ function machineCause(name: string, state: MachineState, relation: string): Caus
     notReady: `bring ${name} back`,
     maintenance: `end that with \`triarch host maintenance ${name} off\``,
     cordoned: `run \`kubectl uncordon ${name}\``,
+    diskFull: `free space on ${name}; it accepts pods again 5 minutes later`,
   };
   return {
     subject: `machine/${name}`,
