@@ -9,7 +9,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "`triarch status` reports {{ $labels.code }}. Run it for the cause and the remedy."
-          runbook: docs/guides/troubleshooting.md
+          runbook: docs/reference/status.md#problem-codes
       - alert: TriarchMaintenanceForgotten
         expr: max(triarch_problems{code="maintenance"}) > 0
         for: 1h

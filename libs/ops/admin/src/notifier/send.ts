@@ -6,7 +6,7 @@ import type { Platform } from "@triarch/platform";
 import { messageOf, OperationError } from "@triarch/reporting";
 import { httpPayload, type HttpPayload, type Message } from "../notify/payloads.ts";
 
-export const sendTimeoutMs = 10_000;
+const sendTimeoutMs = 10_000;
 const knockTimeoutMs = 3_000;
 const defaultPorts: Readonly<Record<string, number>> = { "http:": 80, "https:": 443, "smtp:": 587, "smtps:": 465 };
 
