@@ -140,6 +140,8 @@ t.test("the console", { timeout, skip: needsChromium || (await needs(needsKubect
     t.same([await page.locator("main img").count(), await page.title()], [0, "Workloads · triarch"]);
     t.same(await inspect(page, "pod"), []);
     await page.keyboard.press("Escape");
+    // The API rejects every update of a pod with that label, so it would hold up a later drain.
+    await kubectl("label", "pod", "hostile", "note-");
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await kubectl("delete", "pod", "hostile", "--wait=false");
   });
