@@ -1,5 +1,6 @@
 // The manifest, the schedule and the reports of the test runner.
-import { globSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import t from "tap";
 import { junit } from "../../tools/test/junit.ts";
 import { readOptions } from "../../tools/test/options.ts";
@@ -24,6 +25,14 @@ t.test("each test file is in exactly one suite", async (t) => {
     exclude: ["**/node_modules"],
   });
   t.strictSame(suites.flatMap(filesOf).sort(), files.sort());
+});
+
+t.test("no two files use the machine's Docker Engine at once, and the set-up starts it for each", async (t) => {
+  const unguarded = suites
+    .filter(({ lane, cores, requires }) => (lane !== "containers" && cores !== "all") || !requires.includes("docker"))
+    .flatMap(filesOf)
+    .filter((file) => /\bneedsContainers\(/.test(readFileSync(join(top, file), "utf8")));
+  t.strictSame(unguarded, []);
 });
 
 t.test("the schedule respects lanes and cores", async (t) => {

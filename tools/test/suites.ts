@@ -77,6 +77,7 @@ const hosts = [...programs, "apps/{controller-manager,kube-proxy,kubelet,node-gu
 const notScheduling = "!libs/control/scheduling";
 const everything = ["apps/*", "libs/base", "libs/*/*"];
 const integrationCase = "test/scenario/cases/vpn-restarts.scenario";
+const volumeFiles = ["test/recovery/volume-moves.test.ts", "test/recovery/volume-restore.test.ts"];
 const guides = ["docs/**/*", "README.md"];
 
 /** Two packages have a `tsc`. The other is there for its API. */
@@ -196,10 +197,18 @@ const namedSuites: readonly Suite[] = [
     ...integration,
     name: "recovery",
     files: ["test/recovery/**/*.test.ts"],
-    except: ["test/recovery/runbook.test.ts"],
+    except: ["test/recovery/runbook.test.ts", ...volumeFiles],
     exercises: [...hosts, "libs/testing/lab", notScheduling],
     reads: guides,
     budgetMinutes: 12,
+  },
+  {
+    ...integration,
+    ...withContainers,
+    name: "volumes",
+    files: volumeFiles,
+    exercises: everything,
+    budgetMinutes: 5,
   },
   {
     ...integration,
