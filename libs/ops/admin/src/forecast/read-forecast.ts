@@ -30,6 +30,7 @@ import { readBackupState } from "../snapshots/schedule.ts";
 import { queryMembers } from "../status/members.ts";
 import { probeMembers } from "../status/viewer-facts.ts";
 import { longestDistanceMs } from "../status/round-trips.ts";
+import { isAnyReachable, serverStates } from "./server-states.ts";
 
 const userAgent = "triarch-forecast";
 const pageSize = 500;
@@ -237,29 +238,23 @@ async function readConfigTexts(
   return texts;
 }
 
-/** Where the etcd ports are closed to this machine, the Host objects say who is up. */
 async function readServers(
   { platform, servers, etcdTls }: ClusterConnection,
   client: KubeClient,
 ): Promise<Pick<ClusterState, "servers" | "distanceMs"> & { readonly isEtcdClosed: boolean }> {
   const [members, hosts] = await Promise.all([queryMembers(platform, servers, etcdTls), readHosts(client)]);
-  const isClosed = members.every(({ role }) => role === "unreachable");
-  const states = members.map(({ name, role }) => {
-    const host = hosts.find((candidate) => candidate.name === name);
-    const isVoter = (role === "unreachable" ? host?.memberRole : role) !== "learner";
-    return { name, zone: host?.zone ?? "", isVoter, isUp: isClosed ? host?.state === "Ready" : role !== "unreachable" };
-  });
-  return { servers: states, distanceMs: longestDistanceMs(members), isEtcdClosed: isClosed };
+  const names = members.map(({ name }) => name);
+  return {
+    servers: serverStates(names, members, hosts),
+    distanceMs: longestDistanceMs(members),
+    isEtcdClosed: !isAnyReachable(members),
+  };
 }
 
 async function probeServers(viewer: Viewer, client: KubeClient): ReturnType<typeof readServers> {
   const hosts = (await readHosts(client)).filter(({ role, standby }) => role === "server" && standby !== true);
-  const members = await probeMembers(viewer, hosts);
-  const servers = hosts.map(({ name, zone = "", memberRole, state }) => {
-    const role = members.find((member) => member.name === name)?.role;
-    return { name, zone, isVoter: memberRole !== "learner", isUp: state === "Ready" && role !== "unreachable" };
-  });
-  return { servers, isEtcdClosed: true };
+  const names = hosts.map(({ name }) => name);
+  return { servers: serverStates(names, await probeMembers(viewer, hosts), hosts), isEtcdClosed: true };
 }
 
 function opaqueSettingOf(settings: Settings): string | undefined {
