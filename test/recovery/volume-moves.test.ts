@@ -9,6 +9,7 @@ import {
   type PersistentVolume,
   type Pod,
 } from "@triarch/apimachinery";
+import type { Forecast } from "@triarch/forecast";
 import { localImage, runCommand } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
 import { TestCluster } from "../support/cluster.ts";
@@ -131,6 +132,12 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
 
   await t.test("the standby of a lost machine takes over once its pod has stopped", async (t) => {
     await kubectl("annotate pvc --all triarch.dev/promote-within=3m");
+    // The pod is fenced only from the next renewal of its node's guard.
+    await until("the forecast of a promotion", patienceMs, async () => {
+      const { losses } = JSON.parse((await cluster.triarch(["forecast", "-o", "json"])).stdout) as Forecast;
+      const claims = losses.find(({ name }) => name === third)?.claims ?? [];
+      return claims.filter(({ standby }) => standby?.isAutomatic).length === 2 || undefined;
+    });
     const next = await standby();
     t.match(await volume("promote", "default/log-db-0", "--yes"), { exitCode: 1, stderr: /ready and has its files/ });
     const before = Number((await journal()).at(-1)?.split(" ")[1]);
@@ -184,5 +191,8 @@ await t.test("volumes follow their pod", { timeout, skip }, async (t) => {
     t.ok(hasEveryWrite(await nextStart(count + 1)));
     t.match(await Promise.all(paths.map((path) => readlink(path))), [/^\.pool/, /^\.pool/]);
   });
-  if (!t.passing()) t.comment(await kubectl("get events --sort-by=.metadata.resourceVersion"));
+  if (!t.passing()) {
+    t.comment("%s", await kubectl("get events --sort-by=.metadata.resourceVersion"));
+    t.comment("%s", (await cluster.triarch(["status"])).stdout);
+  }
 });

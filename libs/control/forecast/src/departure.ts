@@ -97,7 +97,7 @@ function removalOf(cluster: IndexedState, loss: Loss, pod: Pod, node: Node, take
     ...(hasStandbys ? [cause("promotion")] : []),
   ];
   if (mobility === "fenced" && nodeFailoverMs !== undefined) {
-    const proof = loss.proofAfterMs(nameOf(node));
+    const proof = loss.proofAfterMs(nameOf(node), [pod]);
     if (typeof proof === "string") return stuck("waits", "noProof", proof);
     return { outcome: "moves", afterMs: Math.max(afterMs, proof), causes, isRemoved: true };
   }

@@ -1,6 +1,6 @@
 // A set of machines that fail together, and how the guards and the node controller would react. The results come from their
 // own functions, given the evidence that they would find.
-import type { Node } from "@triarch/apimachinery";
+import type { Node, Pod } from "@triarch/apimachinery";
 import { Bond, expiryMsOf, guardTiming, isMinority, planVerdict, type GuardRecord } from "@triarch/failover";
 import {
   defaultEvictionLimits,
@@ -55,10 +55,13 @@ export class Loss {
     return rate === 0 ? Infinity : this.takeoverMs + detectedMs + (1_000 * (lostCount - 1)) / rate;
   }
 
-  /** @returns when the lost node is proven to have stopped its pods, or why it never is */
-  proofAfterMs(node: string): number | string {
+  /** @returns when the lost node is proven to have stopped these pods, or why it never is */
+  proofAfterMs(node: string, pods: readonly Pod[]): number | string {
     const record = this.#guards.get(node);
     if (record === undefined) return "the node runs no guard";
+    // A change that makes a running pod fenced counts only from the guard's next renewal.
+    if (pods.some(({ metadata }) => record.commitment?.kept.includes(metadata?.uid ?? "")))
+      return "its guard has not yet committed to stopping the pod";
     const plan = planVerdict(record, {
       roster: this.#state.roster,
       atExpiry: this.#guards,

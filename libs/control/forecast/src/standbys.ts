@@ -57,7 +57,7 @@ export class Standbys {
     if (pods.length === 0) return loss.takeoverMs + state.nodeMonitorGraceMs;
     if (state.nodeFailoverMs === undefined || pods.some((pod) => mobilityOf(pod, volumeOf) !== "fenced"))
       return Infinity;
-    const proof = loss.proofAfterMs(holder);
+    const proof = loss.proofAfterMs(holder, pods);
     return typeof proof === "string" ? Infinity : proof;
   }
 }

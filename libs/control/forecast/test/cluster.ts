@@ -30,6 +30,7 @@ export function clusterOf({ count = 3, servers = ["s1", "s2", "s3"], zones = "",
     witnessesNeeded: Math.ceil(count / 2),
     leaseMs: 20_000,
     stopMs: 5_000,
+    kept: [] as string[],
   };
   const state = {
     ...(Object.fromEntries(lists.map((name) => [name, [] as object[]])) as Record<(typeof lists)[number], object[]>),

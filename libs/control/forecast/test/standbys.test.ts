@@ -58,6 +58,14 @@ t.test("it takes over by itself only with node failover, and if it is young enou
   t.strictSame(clusterWith(automatic, { servers: ["n1"] }).after("n1"), waits);
 });
 
+t.test("it does not take over by itself while the guard's last commitment keeps the pod", async (t) => {
+  const { state, after } = clusterWith({ promoteWithinMs: 180_000 });
+  const { metadata } = state.pods[0] as { metadata: object };
+  Object.assign(metadata, { uid: "db" });
+  (state.guards[0] as { commitment: { kept: string[] } }).commitment.kept.push("db");
+  t.strictSame(after("n1"), { db: "waits awaitsPromotion" });
+});
+
 t.test("its pod must fit on the standby's node", async (t) => {
   const cluster = clusterWith({ promoteWithinMs: 180_000 });
   Object.assign(cluster.state.nodes[1]!, { spec: { unschedulable: true } });
