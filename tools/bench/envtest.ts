@@ -93,7 +93,7 @@ async function createPki(folder: string): Promise<AsyncDisposable & { readonly a
   const ca = await ensureCa(folder, "ca", { commonName: "envtest", ...validity }, { platform });
   const serving = { commonName: "localhost", ipAddresses: ["127.0.0.1"], usages: ["server"] } as const;
   await ensureCertificate(folder, "apiserver", ca, { ...serving, ...validity }, { platform });
-  const client = { commonName: "admin", organizations: ["system:servers"], usages: ["client"] } as const;
+  const client = { commonName: "admin", organizations: ["system:masters"], usages: ["client"] } as const;
   const admin = await ensureCertificate(folder, "admin", ca, { ...client, ...validity }, { platform });
   const agent = new Agent({ connect: { ca: ca.certificatePem, cert: admin.certificatePem, key: admin.keyPem } });
   return { agent, [Symbol.asyncDispose]: () => agent.destroy() };

@@ -237,7 +237,7 @@ async function credentials(dir: string, { hosts }: Placement): Promise<Credentia
     nowMs,
     validityDays: 1,
     // This group is for a kube-apiserver that uses these members.
-    organizations: ["system:servers"],
+    organizations: ["system:masters"],
   });
   const write = async (name: string, pem: string): Promise<string> => {
     const file = join(dir, name);
