@@ -3,6 +3,8 @@
 //   published [PART...]  runs and saves the benchmarks of docs/reference/performance.md; see publish/published-set.ts
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
 //           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
+//   wide    over a hundred operations of the API, kubectl, helm, the controllers and the store beside Kubernetes and etcd, small and
+//           large: in a loop, on the first call and after a silence. --only takes a regular expression for the rows
 //   lone-put  the latency of one client's puts at the leader and at a follower, beside etcd and --baseline DIR
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
@@ -70,6 +72,7 @@ import { benchStart } from "./start/bench-start.ts";
 import { benchTenants } from "./tenants.ts";
 import { benchVirtualIp } from "./virtual-ip.ts";
 import { benchVolumes } from "./volumes/bench-volumes.ts";
+import { benchWide } from "./wide/bench-wide.ts";
 import { benchWireGuard } from "./wireguard.ts";
 
 const { values, positionals } = parseArgs({
@@ -122,6 +125,7 @@ const others: Readonly<Record<string, () => Promise<string> | string>> = {
   rebuild: () => benchRebuild({ ...options, baseline: values.baseline }),
   tenants: () => benchTenants({ ...options, checkout: values.checkout }),
   volumes: () => benchVolumes(options),
+  wide: () => benchWide(options),
   wireguard: () => benchWireGuard(options),
   "lone-put": () => benchLonePut({ ...options, baseline: values.baseline }),
   proxy: () => benchProxy(options),

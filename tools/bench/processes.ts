@@ -1,5 +1,5 @@
 // Reads the resource usage of processes from /proc.
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 
 /** The live threads, with the time that the scheduler has counted for each. */
@@ -12,6 +12,20 @@ export async function threadsOf(pid: number): Promise<{ id: string; name: string
       return []; // The thread has exited in the meantime.
     }
   });
+}
+
+/** The CPU time of the live threads, without the 10 ms steps of `cpuMs`. */
+export function cpuClockMs(pid: number): number {
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, id) => sum + (scheduledMs(pid, id) ?? 0), 0);
+}
+
+/** @returns undefined if the thread has exited in the meantime */
+function scheduledMs(pid: number, thread: string): number | undefined {
+  try {
+    return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
+  } catch {
+    return undefined;
+  }
 }
 
 /** User and system time of all threads so far, including those that have exited. The resolution is 10 ms. */

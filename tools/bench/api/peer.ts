@@ -1,7 +1,8 @@
 // The reference system, if installed: three kube-apiservers on three etcd members.
-// They use their default settings, and mutual TLS everywhere as triarch's servers do.
+// They use their default settings, except that they have mutual TLS everywhere and encrypt Secrets, as triarch's servers do.
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtemp } from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterAccess } from "@triarch/client";
@@ -23,9 +24,9 @@ export class Peer {
   readonly #servers: readonly ChildProcess[];
   readonly #ended: Promise<unknown>;
 
-  private constructor(etcd: BenchCluster) {
+  private constructor(etcd: BenchCluster, encryptionFile: string) {
     this.#etcd = etcd;
-    this.#servers = apiPorts.map((port) => spawn(program, flagsOf(port, etcd), { stdio: "ignore" }));
+    this.#servers = apiPorts.map((port) => spawn(program, flagsOf(port, etcd, encryptionFile), { stdio: "ignore" }));
     this.#ended = Promise.all(this.#servers.map((server) => new Promise((resolve) => server.once("close", resolve))));
     this.#agent = new Agent({ connect: { ...etcd.tls }, headersTimeout: readyTimeoutMs });
   }
@@ -38,7 +39,7 @@ export class Peer {
       progress(`${program} and etcd are not both on the PATH: no comparison with them`);
       return undefined;
     }
-    const peer = new Peer(etcd);
+    const peer = new Peer(etcd, await writeEncryption(dir));
     try {
       for (const server of apiPorts.keys()) await peer.#ready(server);
       await peer.#create("/api/v1/namespaces", namespace);
@@ -102,9 +103,20 @@ export class Peer {
   }
 }
 
+/** @returns the file */
+async function writeEncryption(dir: string): Promise<string> {
+  const file = join(dir, "encryption.json");
+  const secretbox = { keys: [{ name: "bench", secret: randomBytes(32).toString("base64") }] };
+  const resources = [{ resources: ["secrets"], providers: [{ secretbox }] }];
+  const configuration = { apiVersion: "apiserver.config.k8s.io/v1", kind: "EncryptionConfiguration", resources };
+  await writeFile(file, JSON.stringify(configuration), { mode: 0o600 });
+  return file;
+}
+
 /** One certificate is used for every purpose. */
-function flagsOf(port: number, { urls, files: { ca, cert, key } }: BenchCluster): string[] {
+function flagsOf(port: number, { urls, files: { ca, cert, key } }: BenchCluster, encryptionFile: string): string[] {
   return [
+    ...["--encryption-provider-config", encryptionFile],
     ...["--bind-address", "127.0.0.1", "--secure-port", String(port), "--authorization-mode", "Node,RBAC"],
     ...["--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none"],
     ...["--tls-cert-file", cert, "--tls-private-key-file", key, "--client-ca-file", ca],

@@ -17,6 +17,8 @@ const patientElection = ["leader-elect-lease-duration=120s", "leader-elect-renew
 
 export interface ControlPlane {
   readonly kubeconfig: string;
+  /** Of the first server. */
+  readonly apiUrl: string;
   /** A Kubernetes server is a kube-apiserver and an etcd member. */
   readonly pids: Readonly<Record<"scheduler" | "controller manager" | "servers", readonly number[]>>;
 }
@@ -48,6 +50,7 @@ export const triarchOf =
     const pidsOf = (...names: string[]): number[] => names.flatMap((name) => processes.get(name) ?? []);
     return {
       kubeconfig: servers.kubeconfig,
+      apiUrl: servers.apiUrls[0] ?? "",
       pids: {
         scheduler: withScheduler ? pidsOf("scheduler-1") : [],
         "controller manager": pidsOf("controller-manager-1"),
@@ -71,10 +74,8 @@ export const startKubernetes: StartControlPlane = async (resources, { withSchedu
   if (peer === undefined) return undefined;
   resources.defer(() => peer.close());
   const kubeconfig = join(dir, "kubeconfig");
-  await writeFile(
-    kubeconfig,
-    renderKubeconfig({ cluster: "peer", user: "admin" }, peer.access.servers[0] ?? "", peer.access),
-  );
+  const [apiUrl = ""] = peer.access.servers;
+  await writeFile(kubeconfig, renderKubeconfig({ cluster: "peer", user: "admin" }, apiUrl, peer.access));
   const manager = await startComponent(resources, "kube-controller-manager", [
     `--kubeconfig=${kubeconfig}`,
     `--node-monitor-grace-period=${nodeGracePeriod}`,
@@ -83,7 +84,7 @@ export const startKubernetes: StartControlPlane = async (resources, { withSchedu
   const scheduler = withScheduler
     ? [await startComponent(resources, "kube-scheduler", [`--kubeconfig=${kubeconfig}`])]
     : [];
-  return { kubeconfig, pids: { scheduler, "controller manager": [manager], servers: peer.pids } };
+  return { kubeconfig, apiUrl, pids: { scheduler, "controller manager": [manager], servers: peer.pids } };
 };
 
 /** @returns the process id */

@@ -1,0 +1,112 @@
+// Many different operations beside Kubernetes and etcd, each on a small and on a large cluster. The other benchmarks
+// repeat a few requests until their code is compiled, which hides what a user of a small cluster waits for.
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { readKubeconfig, renderKubeconfig } from "@triarch/client";
+import { systemPlatform as platform } from "@triarch/platform";
+import { startKubernetes, startTriarch, type StartControlPlane } from "../controllers/control-planes.ts";
+import { BenchCluster } from "../etcd/clusters.ts";
+import { progress } from "../figures.ts";
+import { ApiClient } from "./api-client.ts";
+import { controllerOperations } from "./controller-operations.ts";
+import { measure, type MeasureOptions } from "./measure.ts";
+import { scales, type ApiSide, type Operation, type Scale, type Side } from "./operation.ts";
+import { populate } from "./population.ts";
+import { programOperations } from "./program-operations.ts";
+import { readOperations } from "./read-operations.ts";
+import { fillStore, storeOperations, type StoreSide } from "./store-operations.ts";
+import { report, type Row } from "./summary.ts";
+import { writeOperations } from "./write-operations.ts";
+
+export const apiOperations = [...readOperations, ...writeOperations, ...programOperations, ...controllerOperations];
+
+const missingPeers = "the peers are not on the PATH; `npm run bench -- build-peers` builds them";
+/** Kubernetes' garbage collector looks for new resources every 30 s. */
+const settleMs = 35_000;
+const storeBasePort = 23_600;
+
+export async function benchWide(options: {
+  readonly rounds: number;
+  readonly seconds: number;
+  /** A regular expression for the name of a row, such as `Table ×10`. */
+  readonly only: string | undefined;
+  readonly json: boolean;
+}): Promise<string> {
+  const pattern = new RegExp(options.only ?? "");
+  const measuring = { ...options, silenceMs: Number(process.env["BENCH_SILENCE_SECONDS"] ?? 60) * 1_000 };
+  const rows: Row[] = [];
+  for (const scale of scales) {
+    const select = <S extends Side>(all: readonly Operation<S>[]): readonly Operation<S>[] =>
+      all.filter(({ name }) => pattern.test(`${name} ×${scale}`));
+    rows.push(...(await measureApi(select(apiOperations), scale, measuring)));
+    rows.push(...(await measureStore(select(storeOperations), scale, measuring)));
+  }
+  if (rows.length === 0) throw new Error(`no operation matches ${options.only}`);
+  return options.json ? JSON.stringify(rows) : report(rows);
+}
+
+async function measureApi(
+  operations: readonly Operation<ApiSide>[],
+  scale: Scale,
+  options: MeasureOptions,
+): Promise<Row[]> {
+  if (operations.length === 0) return [];
+  await using resources = new AsyncDisposableStack();
+  const peer = await startApiSide(resources, startKubernetes, scale);
+  const ours = await startApiSide(resources, startTriarch, scale);
+  await delay(settleMs);
+  return await measure(operations, { ours, peer }, options);
+}
+
+/** Its clients connect to the first server, without a balancer. */
+export async function startApiSide(
+  resources: AsyncDisposableStack,
+  start: StartControlPlane,
+  scale: Scale,
+): Promise<ApiSide> {
+  const plane = await start(resources, { withScheduler: false });
+  if (plane === undefined) throw new Error(missingPeers);
+  const access = await readKubeconfig(plane.kubeconfig, () => undefined, { platform });
+  const folder = await newFolder(resources);
+  const kubeconfig = join(folder, "kubeconfig");
+  await writeFile(kubeconfig, renderKubeconfig({ cluster: "bench", user: "admin" }, plane.apiUrl, access), {
+    mode: 0o600,
+  });
+  const api = resources.use(new ApiClient(plane.apiUrl, access));
+  progress(`filling ${plane.apiUrl} ×${scale}`);
+  await populate(api, scale);
+  return {
+    scale,
+    api,
+    kubeconfig,
+    folder,
+    pids: Object.values(plane.pids).flat(),
+    receivedBytes: () => api.receivedBytes,
+  };
+}
+
+async function measureStore(
+  operations: readonly Operation<StoreSide>[],
+  scale: Scale,
+  options: MeasureOptions,
+): Promise<Row[]> {
+  if (operations.length === 0) return [];
+  await using resources = new AsyncDisposableStack();
+  const folder = await newFolder(resources);
+  const sideOf = async (cluster: BenchCluster | undefined): Promise<StoreSide> => {
+    if (cluster === undefined) throw new Error(missingPeers);
+    resources.defer(() => cluster.stop());
+    const side = { scale, cluster, folder, pids: cluster.pids };
+    await fillStore(side);
+    return side;
+  };
+  const peer = await sideOf(await BenchCluster.etcd(folder, storeBasePort + 100));
+  const ours = await sideOf(await BenchCluster.ours(folder, storeBasePort));
+  return await measure(operations, { ours, peer }, options);
+}
+
+async function newFolder(resources: AsyncDisposableStack): Promise<string> {
+  return resources.use(await mkdtempDisposable(join(tmpdir(), "triarch-bench-"))).path;
+}
