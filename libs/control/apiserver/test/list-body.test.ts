@@ -2,6 +2,7 @@
 // share a connection, and a stalled or disconnected client does not block others.
 import { once } from "node:events";
 import { connect, type ClientHttp2Session } from "node:http2";
+import { buffer } from "node:stream/consumers";
 import { crc32, gunzipSync } from "node:zlib";
 import t from "tap";
 import { decodeProtobuf, protobufMessage } from "@triarch/api";
@@ -94,6 +95,9 @@ t.test("a released part's buffer is reused", (t) => {
   const large = joined([new Uint8Array(10 * listPartBytes)], 10 * listPartBytes);
   releasePart(large);
   t.not(joined([piece(7), piece(8)], listPartBytes).buffer, large.buffer, "memory of another size is not kept");
+  const foreign = new Uint8Array(again.buffer.byteLength);
+  releasePart(foreign);
+  t.not(joined([piece(7), piece(8)], listPartBytes).buffer, foreign.buffer, "nor is a cached object of the same size");
   t.end();
 });
 
@@ -149,6 +153,19 @@ t.test("large responses are compressed for clients that accept gzip", async (t) 
   const document = await get(gzip, "/openapi/v2");
   t.equal(document.headers["content-encoding"], "gzip");
   t.match(JSON.parse(gunzipSync(document.body).toString()), { swagger: "2.0" });
+});
+
+t.test("a protobuf list of many items is compressed too", async (t) => {
+  const many = "/api/v1/namespaces/kube-public/configmaps";
+  for (let at = 0; at < 120; at++) await server.call("POST", many, configMap(`m${at}`, { a: filler.slice(0, 2_000) }));
+  const stream = session().request({
+    ...head("application/vnd.kubernetes.protobuf"),
+    ":path": many,
+    "accept-encoding": "gzip",
+  });
+  const [headers] = (await once(stream, "response")) as [Readonly<Record<string, string>>];
+  t.equal(headers["content-encoding"], "gzip");
+  t.ok(listAt(decodeProtobuf(gunzipSync(await buffer(stream))).object, "items").length >= 120);
 });
 
 t.test("a client may choose its audit ID", async (t) => {

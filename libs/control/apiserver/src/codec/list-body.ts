@@ -2,10 +2,10 @@
 // of the list and the size of its items. Other requests run between two items.
 import { listItemStart, protobufList } from "@triarch/api";
 import { exactJson, type JsonObject } from "@triarch/apimachinery";
-import { assertDefined, utf8 } from "@triarch/base";
+import { utf8 } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import { pauseWhenDue } from "../request/pause.ts";
-import type { BodyPart } from "../request/response.ts";
+import { awaited, type BodyPart } from "../request/response.ts";
 import type { Encoding } from "./accept.ts";
 import { joined, listPartBytes } from "./part-buffers.ts";
 import { yamlText } from "./yaml-text.ts";
@@ -99,16 +99,6 @@ function* protobufParts<Item>(
   }
   parts.add(list.after);
   yield parts.take();
-}
-
-/** The yielded promise never rejects, because a consumer whose client has gone drops it. */
-function* awaited(bytes: Uint8Array | Promise<Uint8Array>): Generator<BodyPart, Uint8Array> {
-  if (!(bytes instanceof Promise)) return bytes;
-  const settled: PromiseSettledResult<Uint8Array>[] = [];
-  yield Promise.allSettled([bytes]).then((results) => void settled.push(...results));
-  const result = assertDefined(settled[0], "a promise among the parts is awaited");
-  if (result.status === "rejected") throw result.reason;
-  return result.value;
 }
 
 const comma = utf8(",");

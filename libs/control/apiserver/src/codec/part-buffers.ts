@@ -12,11 +12,14 @@ const pooledBytesMin = listPartBytes / 4;
 const spareBuffersMax = 16;
 
 const spare: Buffer[] = [];
+/** A part may also be the bytes of a cached object, which must never be overwritten. */
+const pooled = new WeakSet<ArrayBufferLike>();
 
 /** Concatenates the pieces. The caller owns the result until it calls `releasePart`. */
 export function joined(pieces: readonly Uint8Array[], sizeBytes: number): Uint8Array {
   if (sizeBytes < pooledBytesMin || sizeBytes > bufferBytes) return Buffer.concat(pieces, sizeBytes);
   const buffer = spare.pop() ?? Buffer.allocUnsafeSlow(bufferBytes);
+  pooled.add(buffer.buffer);
   let at = 0;
   for (const piece of pieces) {
     buffer.set(piece, at);
@@ -27,6 +30,6 @@ export function joined(pieces: readonly Uint8Array[], sizeBytes: number): Uint8A
 
 /** Returns a part's buffer to the pool, after the operating system has accepted the data or it was copied. */
 export function releasePart(part: Uint8Array): void {
-  if (part.buffer.byteLength !== bufferBytes || spare.length >= spareBuffersMax) return;
+  if (!pooled.delete(part.buffer) || spare.length >= spareBuffersMax) return;
   spare.push(Buffer.from(part.buffer as ArrayBuffer));
 }

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
 import type { ServedRelease } from "@triarch/api";
 import { exactJson, type FailureStatus } from "@triarch/apimachinery";
+import { assertDefined } from "@triarch/base";
 import type { UserInfo } from "@triarch/auth";
 import type { TunnelEnd } from "./tunnel.ts";
 import type { RequestInfo } from "./request-info.ts";
@@ -96,6 +97,16 @@ export type ApiResponse = DocumentResponse | StreamResponse | UpgradeResponse;
 export function wholeBody(body: DocumentResponse["body"]): Uint8Array {
   if (typeof body === "string") return Buffer.from(body);
   return "parts" in body ? Buffer.concat([...body.parts()].filter((part) => part instanceof Uint8Array)) : body;
+}
+
+/** Waits among the parts of a body. The yielded promise never rejects, because a consumer whose client has gone drops it. */
+export function* awaited(bytes: Uint8Array | Promise<Uint8Array>): Generator<BodyPart, Uint8Array> {
+  if (!(bytes instanceof Promise)) return bytes;
+  const settled: PromiseSettledResult<Uint8Array>[] = [];
+  yield Promise.allSettled([bytes]).then((results) => void settled.push(...results));
+  const result = assertDefined(settled[0], "a promise among the parts is awaited");
+  if (result.status === "rejected") throw result.reason;
+  return result.value;
 }
 
 export const jsonType = "application/json";

@@ -11,11 +11,11 @@ import {
 } from "../request/response.ts";
 import type { Activity } from "./activity.ts";
 import { type ClientSignal, isOver } from "./client-signal.ts";
-import { acceptsGzip, compressedBytesMin, compressedHeaders } from "./compression.ts";
+import { acceptsGzip, compressedBytesMin, compressedHeaders, gzipParts } from "./compression.ts";
 import type { Exchange } from "./exchange.ts";
 import { gzipSink } from "./gzip-sink.ts";
 import { sendHead, type HeaderValue } from "./send-head.ts";
-import { type PartsAhead, sendCompressed, sendParts, withFirst } from "./send-parts.ts";
+import { type PartsAhead, sendParts, withFirst } from "./send-parts.ts";
 import { responseSink } from "./stream-sinks.ts";
 import { warningHeaders } from "./warnings.ts";
 
@@ -91,8 +91,7 @@ export class ResponseWriter {
       ...(isCompressed ? compressedHeaders : {}),
     });
     if (exchange.incoming.method === "HEAD") return void outgoing.end();
-    const sent = isCompressed ? sendCompressed(outgoing, all) : sendParts(outgoing, all);
-    sent.catch((error: unknown) => {
+    sendParts(outgoing, isCompressed ? gzipParts(all) : all).catch((error: unknown) => {
       if (this.#options.cut.aborted) return;
       this.#options.logger.error({ error }, "list response was interrupted");
     });
