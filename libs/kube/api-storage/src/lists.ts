@@ -1,7 +1,7 @@
 // Serves lists from the cache if it has the requested state, and otherwise from the store's history.
 //
-// All pages of a list have one revision. The first page comes from the cache. Later pages do too if the resource has
-// not changed; otherwise they are read from the store at the pinned revision. If that revision is compacted, the
+// All pages of a list have one revision. The first page comes from the cache. Later pages do too while it has the
+// changes since; otherwise they are read from the store at the pinned revision. If that revision is compacted, the
 // response is 410 Expired with a token that continues, inconsistently, at the latest revision. This also applies if the
 // cache could still serve the page, so that a token's validity depends only on its age.
 //
@@ -97,10 +97,10 @@ function prefixOf({ form: { resource } }: WatchCache, { selection }: Page): stri
 }
 
 async function exactPage(caches: Caches, cache: WatchCache, page: Page, revision: number): Promise<ListResult> {
-  if (cache.isUnchangedSince(revision)) {
+  if (cache.reachesBackTo(revision)) {
     await mustBeKept(caches, cache, page, revision);
-    // The resource may have changed during the await.
-    if (cache.isUnchangedSince(revision)) return fromCache(caches, cache, page, revision);
+    // The cache may have dropped changes during the await.
+    if (cache.reachesBackTo(revision)) return fromCache(caches, cache, page, revision);
   }
   return fromStore(caches, cache, page, revision);
 }
@@ -119,7 +119,7 @@ async function mustBeKept(caches: Caches, cache: WatchCache, page: Page, revisio
     });
 }
 
-/** Lists the cache's state at the time of the call, even if it changes during the scan. */
+/** Lists the cache's state of the revision, even if it changes during the scan. */
 async function fromCache(
   caches: Caches,
   cache: WatchCache,
@@ -128,9 +128,9 @@ async function fromCache(
 ): Promise<ListResult> {
   const { selection, limit, after } = page;
   const namespace = selection.namespace ?? "";
-  const only = onlyKey(selection);
+  const only = revision < cache.newestChange ? undefined : onlyKey(selection);
   const single = only === undefined ? undefined : cache.get(only);
-  const all = only === undefined ? cache.list(namespace) : single === undefined ? [] : [single];
+  const all = only === undefined ? cache.listAt(namespace, revision) : single === undefined ? [] : [single];
   const start = after === "" ? 0 : firstIndex(all.length, (at) => relativeKey(all[at] as StoredObject, page) > after);
   if (!hasSelectors(selection)) {
     const items = start === 0 && limit === 0 ? all : all.slice(start, limit === 0 ? undefined : start + limit);

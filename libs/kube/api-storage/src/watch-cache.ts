@@ -4,10 +4,11 @@
 // I2: `revision` never decreases.
 // I3: A watcher gets every change after its start, or ends with "expired" if the store has compacted changes that the
 //     cache has not seen.
-import { assert, type Clock, nextBackoffMs, type Timer, type Timers } from "@triarch/base";
+import { assert, assertDefined, type Clock, nextBackoffMs, type Timer, type Timers } from "@triarch/base";
 import type { StoreClient, StoreEvent, StoreFailure } from "@triarch/etcd-server";
 import type { ClientWatch } from "./client-watch.ts";
 import { ConvertingWatch, type ReadRows } from "./converting-watch.ts";
+import { earlierState } from "./earlier-state.ts";
 import { StorageError } from "./errors.ts";
 import { EventRing, type EventRingLimits } from "./event-ring.ts";
 import { readChange, readHistory } from "./history.ts";
@@ -143,9 +144,17 @@ export class WatchCache {
     return this.#objects.list(namespace);
   }
 
-  /** Reports whether the state is the same as it was at `revision`. */
-  isUnchangedSince(revision: number): boolean {
-    return revision <= this.#revision && this.#ring.newest <= revision;
+  /** Whether `listAt` has the state of that revision. */
+  reachesBackTo(revision: number): boolean {
+    return this.#ring.floor <= revision && revision <= this.#revision;
+  }
+
+  /** `list` as of a revision that the cache reaches back to. */
+  listAt(namespace: string, revision: number): readonly StoredObject[] {
+    const changes = assertDefined(this.#ring.since(revision), "the cache reaches back to the revision");
+    return changes.length === 0
+      ? this.list(namespace)
+      : earlierState(this.list(namespace), changes, { namespace, revision });
   }
 
   /** Resolves to whether the cache reaches `revision` in time. Revision 1 waits for the first load. */

@@ -1,6 +1,6 @@
 import t from "tap";
 import type { JsonObject } from "@triarch/apimachinery";
-import { utf8, utf8Text } from "@triarch/base";
+import { seededRng, utf8, utf8Text } from "@triarch/base";
 import {
   configMap,
   configMaps,
@@ -44,6 +44,34 @@ t.test("lists are in key order, like the store's", async (t) => {
   );
   t.strictSame(names(await resources.list(configMaps, { namespace: "a" })), ["a/1", "a/2", "a/3"]);
   t.strictSame(names(await resources.list(configMaps, { namespace: "nowhere" })), []);
+  await close();
+});
+
+t.test("a list at an earlier revision comes from the cache, and equals the list of that time", async (t) => {
+  const { store, resources, close } = await seeded();
+  const rng = seededRng(7);
+  const textOf = async (options: object) =>
+    (await resources.list(configMaps, options)).items.map((item) => utf8Text(item.json()));
+  const selections = [{}, { namespace: "a" }, { namespace: "a", fieldSelector: field("metadata.name", "1") }];
+  const past = new Map<string, string[][]>();
+  for (let step = 0; step < 60; step++) {
+    const [namespace, name] = [["a", "a-b", "c"][rng.int(3)]!, String(rng.int(4))];
+    const key = `/registry/configmaps/${namespace}/${name}`;
+    const expectedModRevision = (await store.get(key)).rows[0]?.modRevision ?? 0;
+    const value = utf8(JSON.stringify(configMap(namespace, name, { data: { step: String(step) } })));
+    if (expectedModRevision > 0 && rng.int(2) === 0) await store.delete({ key, expectedModRevision });
+    else await store.put({ key, value, expectedModRevision });
+    past.set(String(await store.readBarrier()), await Promise.all(selections.map(textOf)));
+  }
+  t.equal(past.size, 60);
+  const storeLists = t.capture(store, "list", store.list.bind(store));
+  for (const [resourceVersion, expected] of past) {
+    const exact = selections.map((selection) =>
+      textOf({ ...selection, resourceVersion, resourceVersionMatch: "Exact" }),
+    );
+    t.strictSame(await Promise.all(exact), expected, `at ${resourceVersion}`);
+  }
+  t.strictSame(storeLists(), []);
   await close();
 });
 
