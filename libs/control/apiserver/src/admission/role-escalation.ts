@@ -32,7 +32,7 @@ function stored(plural: "roles" | "clusterroles"): ResourceInfo {
 export function roleEscalation(
   store: Pick<ResourceStore, "list">,
   authorizer: AuthorizerChain,
-  roles: StoredRoles,
+  roles: Pick<StoredRoles, "rulesFor" | "rulesOf">,
 ): AdmissionPlugin {
   const mayDo = async (
     { user, namespace }: AdmissionRequest,

@@ -121,7 +121,7 @@ export function createIdentity(platform: Platform, options: IdentityOptions): Id
       return authorizer.allows(user, attributes);
     },
     roles,
-    reasonFor: accessReasons(store, roles, graph),
+    reasonFor: accessReasons(roles, graph),
     serviceAccountTokens: signed,
     audiences,
   };

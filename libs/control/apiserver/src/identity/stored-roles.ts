@@ -23,10 +23,20 @@ export interface StoredRoles {
   readonly rulesFor: (user: UserInfo, namespace: string) => readonly PolicyRule[];
   /** Returns undefined if the role does not exist. */
   readonly rulesOf: (role: RoleRef, namespace: string) => readonly PolicyRule[] | undefined;
+  /** The bindings of one namespace that name the user or a group of theirs, by name. Cost: as `rulesFor`. */
+  readonly bindingsOf: (user: UserInfo, namespace: string) => readonly Binding[];
 }
 
+export interface Binding {
+  readonly stored: EncodedObject;
+  readonly subjects: readonly SubjectKey[];
+  readonly roleRef: RoleRef;
+}
+
+type BySubject<T> = Readonly<Record<SubjectKey["kind"], Map<string, T>>>;
+
 /** The rules of each role that a subject is bound to, by kind and name. Joining them would cost subjects × rules. */
-type Grants = Readonly<Record<SubjectKey["kind"], Map<string, Set<readonly PolicyRule[]>>>>;
+type Grants = BySubject<{ readonly rules: Set<readonly PolicyRule[]>; readonly bindings: Binding[] }>;
 
 interface SubjectKey {
   readonly kind: "User" | "Group";
@@ -47,9 +57,14 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
   const grantsByNamespace = new Map<string, Grants>();
   const forgetWhatChanged = (): void => {
     if (kinds.every((kind, at) => store.peekedState(kind) === states[at])) return;
+    const changed = kinds.filter((kind, at) => store.peekedState(kind) !== states[at]);
     states = kinds.map((kind) => store.peekedState(kind));
-    rulesOfRoles.clear();
+    if (changed.includes(roles) || changed.includes(clusterRoles)) rulesOfRoles.clear();
+    // Tenants change their own roles and bindings, and every request needs the cluster's.
+    const isClusterKept = !changed.includes(clusterRoles) && !changed.includes(clusterBindings);
+    const ofCluster = isClusterKept ? grantsByNamespace.get("") : undefined;
     grantsByNamespace.clear();
+    if (ofCluster !== undefined) grantsByNamespace.set("", ofCluster);
   };
 
   /** An aggregated role has the rules of the roles that it selects. Each is visited once, so cycles are safe. */
@@ -85,10 +100,13 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     if (known !== undefined) return known;
     const grants: Grants = { User: new Map(), Group: new Map() };
     const all = namespace === "" ? store.peekAll(clusterBindings, "") : store.peekAll(bindings, namespace);
-    for (const { subjects, roleRef } of all.flatMap((binding) => readBinding(binding) ?? [])) {
-      const rules = rulesOf(roleRef, namespace);
-      if (rules === undefined) continue;
-      for (const { kind, name } of subjects) grants[kind].set(name, (grants[kind].get(name) ?? new Set()).add(rules));
+    for (const binding of all.flatMap((stored) => readBinding(stored) ?? [])) {
+      const rules = rulesOf(binding.roleRef, namespace);
+      for (const { kind, name } of binding.subjects) {
+        const grant = grants[kind].getOrInsertComputed(name, () => ({ rules: new Set(), bindings: [] }));
+        if (rules !== undefined) grant.rules.add(rules);
+        if (grant.bindings.at(-1) !== binding) grant.bindings.push(binding);
+      }
     }
     // Clients can name nonexistent namespaces, so only namespaces with bindings are cached.
     if (all.length > 0) grantsByNamespace.set(namespace, grants);
@@ -99,13 +117,20 @@ export function storedRoles(store: Pick<ResourceStore, "peek" | "peekAll" | "pee
     const lists: (readonly PolicyRule[])[] = [];
     for (const place of namespace === "" ? [""] : ["", namespace]) {
       const { User: users, Group: groups } = grantsIn(place);
-      for (const rules of users.get(user.name) ?? []) lists.push(rules);
+      for (const rules of users.get(user.name)?.rules ?? []) lists.push(rules);
       // A review can name very many groups, so nothing is allocated for one without a binding.
-      for (const name of user.groups) groups.get(name)?.forEach((rules) => lists.push(rules));
+      for (const name of user.groups) groups.get(name)?.rules.forEach((rules) => lists.push(rules));
     }
     return joined(lists);
   };
-  return { rulesFor, rulesOf };
+
+  const bindingsOf = (user: UserInfo, namespace: string): readonly Binding[] => {
+    const { User: users, Group: groups } = grantsIn(namespace);
+    const found = new Set(users.get(user.name)?.bindings);
+    for (const name of new Set(user.groups)) groups.get(name)?.bindings.forEach((binding) => found.add(binding));
+    return [...found].sort((left, right) => (left.stored.name < right.stored.name ? -1 : 1));
+  };
+  return { rulesFor, rulesOf, bindingsOf };
 }
 
 /** Avoids a copy in the common case of a subject with one role. */
@@ -147,9 +172,9 @@ function roleIn(role: EncodedObject): ReadRole {
   return { rules: rules.map(ruleOf), selectors };
 }
 
-function bindingIn(binding: EncodedObject): { readonly subjects: readonly SubjectKey[]; readonly roleRef: RoleRef } {
-  const { subjects = [], roleRef } = typed<RoleBinding>(binding.object());
-  return { roleRef, subjects: subjects.flatMap((subject) => keyOfSubject(subject, binding.namespace)) };
+function bindingIn(stored: EncodedObject): Binding {
+  const { subjects = [], roleRef } = typed<RoleBinding>(stored.object());
+  return { stored, roleRef, subjects: subjects.flatMap((subject) => keyOfSubject(subject, stored.namespace)) };
 }
 
 /** Service accounts are keyed by their user name. @returns no key for a subject that cannot match any user */
