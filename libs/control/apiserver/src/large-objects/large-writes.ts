@@ -34,13 +34,26 @@ export function isLargeBody({ body, headers }: ApiRequest, valuesMin: number): b
   if (valuesMin < largeValuesMin && hidesValues(type, body, valuesMin)) return true;
   if (hasManyAddresses(body, valuesMin)) return true;
   if (body.length < 2 * valuesMin) return false;
-  if (!isProtobuf(body))
-    return (/yaml/i.test(type) && body.length >= largeYamlBytesMin) || isLargeJson(body, valuesMin);
+  if (!isProtobuf(body)) return isLargeJson(body, valuesMin) || isLargeYaml(type, body);
   try {
     decodeProtobuf(body, undefined, valuesMin);
     return false;
   } catch (error) {
     return isOverWorkLimit(error);
+  }
+}
+
+/** Clients send a server-side apply as JSON under a type of YAML, and its handler then uses the JSON parser. */
+function isLargeYaml(type: string, body: Uint8Array): boolean {
+  return /yaml/i.test(type) && body.length >= largeYamlBytesMin && !(/apply-patch/i.test(type) && isJson(body));
+}
+
+function isJson(body: Uint8Array): boolean {
+  try {
+    JSON.parse(latin1(body));
+    return true;
+  } catch {
+    return false;
   }
 }
 
