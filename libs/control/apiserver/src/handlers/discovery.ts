@@ -5,10 +5,11 @@ import {
   coreVersions,
   groupDocument,
   groupList,
+  type ResourceInfo,
   resourceList,
   type ServedRelease,
 } from "@triarch/api";
-import { exactJson, type JsonObject } from "@triarch/apimachinery";
+import { exactJson } from "@triarch/apimachinery";
 import type { Platform } from "@triarch/platform";
 import { forward } from "../aggregation/forward.ts";
 import type { RemoteApis } from "../aggregation/remote-apis.ts";
@@ -44,7 +45,7 @@ export async function discoveryResponse(
   if (elsewhere !== undefined) return forward(platform, remoteApis, elsewhere, request);
   const metrics = root === "api" ? undefined : await metricsApi?.find({ group, version }, remoteApis, release);
   if (metrics !== undefined) return metricsApi?.resourceList(metrics);
-  const added = root === "api" ? [] : await customResources.all();
+  const added = root === "api" ? noResources : await customResources.all();
   const remote =
     root === "api"
       ? []
@@ -53,11 +54,9 @@ export async function discoveryResponse(
     const top = root === "api" ? "api" : "apis";
     const aggregated = aggregatedVersionOf(request.headers.accept);
     if (aggregated !== undefined) {
-      const document = {
-        ...aggregatedDiscovery(top, added, remote, release),
-        apiVersion: `${aggregatedGroup}/${aggregated}`,
-      };
-      return aggregatedResponse(document, aggregated, request);
+      const { body, etag } = aggregatedDocument({ top, version: aggregated, added, remote, release });
+      const contentType = `application/json;g=${aggregatedGroup};v=${aggregated};as=APIGroupDiscoveryList`;
+      return unlessKnown(request, { kind: "document", statusCode: 200, contentType, body }, etag);
     }
     return jsonResponse(top === "api" ? coreVersions(serverAddress()) : groupList(added, remote, release));
   }
@@ -74,11 +73,35 @@ function coreResources(version: string, rest: string | undefined, release: Serve
   return rest === undefined ? resourceList("", version, [], undefined, release) : undefined;
 }
 
-function aggregatedResponse(document: JsonObject, version: string, request: ApiRequest): ApiResponse {
-  const body = exactJson(document);
-  const etag = hash("sha512", body).toUpperCase();
-  const contentType = `application/json;g=${aggregatedGroup};v=${version};as=APIGroupDiscoveryList`;
-  return unlessKnown(request, { kind: "document", statusCode: 200, contentType, body }, etag);
+interface AggregatedDocument {
+  /** The aggregated API servers that it was built for, as JSON. */
+  readonly remoteText: string;
+  readonly body: Uint8Array;
+  readonly etag: string;
+}
+
+const noResources: readonly ResourceInfo[] = [];
+/** By the custom resources, which are one list until a definition changes. There is one for each root, version and release. */
+const aggregatedDocuments = new WeakMap<readonly ResourceInfo[], Map<string, AggregatedDocument>>();
+
+/** Every run of kubectl or helm requests it. */
+function aggregatedDocument(wanted: {
+  readonly top: "api" | "apis";
+  readonly version: string;
+  readonly added: readonly ResourceInfo[];
+  readonly remote: NonNullable<Parameters<typeof aggregatedDiscovery>[2]>;
+  readonly release: ServedRelease | undefined;
+}): AggregatedDocument {
+  const { top, version, added, remote, release } = wanted;
+  const documents = aggregatedDocuments.getOrInsertComputed(added, () => new Map());
+  const [key, remoteText] = [`${top} ${version} ${release}`, exactJson(remote)];
+  const known = documents.get(key);
+  if (known?.remoteText === remoteText) return known;
+  const apiVersion = `${aggregatedGroup}/${version}`;
+  const body = Buffer.from(exactJson({ ...aggregatedDiscovery(top, added, remote, release), apiVersion }));
+  const document = { remoteText, body, etag: hash("sha512", body).toUpperCase() };
+  documents.set(key, document);
+  return document;
 }
 
 /** A client that prefers aggregated discovery lists it before plain JSON in the Accept header. */
