@@ -1,5 +1,6 @@
 // Deletes objects whose owners are gone. It watches every resource that can be listed, watched and deleted. The owner
-// graph only selects candidates; each decision uses a fresh read of the candidate and of its owners.
+// graph only selects candidates; each decision uses a fresh read of the owners, and each write is conditional on
+// the candidate's version.
 import type { OwnerReference } from "@triarch/apimachinery";
 import { messageOf } from "@triarch/base";
 import { apiVersionOf, type InformerEvent, type KubeObject, type ResourceRef } from "@triarch/client";
@@ -9,6 +10,7 @@ import { discoverResources, resourceName } from "../discovery.ts";
 import { AbsentOwners } from "../absent-owners.ts";
 import { GarbageActions } from "../garbage-actions.ts";
 import { noticeController, type WatchedResource } from "../notices.ts";
+import { ignore } from "../toolkit/errors.ts";
 import { limitNamespaceEvents } from "../toolkit/event-limit.ts";
 
 /** Discovery is repeated at this interval, because resources can be added and removed. */
@@ -43,8 +45,25 @@ export function garbageCollector(context: ControllerContext): Controller {
     const ref = monitored.get(node?.resource ?? "")?.ref;
     if (node === undefined || ref === undefined || node.phase === "deleting") return;
     if (node.phase === "live" && graph.ownersStand(node)) return void ownerless.delete(uid);
+    // The informer's version saves half of the requests. An Event has no condition, so one that may need it is read.
+    const cached = node.phase === "live" && !ownerless.has(uid) ? cachedObjectOf(node) : undefined;
+    if (cached?.metadata?.uid === uid && deletionPhase(cached.metadata) === "live") {
+      const outcome = await collect(node, ref, cached)
+        .then(() => "done")
+        .catch(ignore(409));
+      if (outcome === "done") return;
+    }
     const object = await actions.read(ref, node);
-    if (object === undefined) return; // the informer will report the deletion
+    // The informer will report a deletion.
+    if (object !== undefined) await collect(node, ref, object);
+  }
+
+  function cachedObjectOf({ resource, namespace, name }: GraphNode): KubeObject | undefined {
+    return monitored.get(resource)?.informer.lister.get(namespace === "" ? name : `${namespace}/${name}`);
+  }
+
+  async function collect(node: GraphNode, ref: ResourceRef, object: KubeObject): Promise<void> {
+    const { uid } = node;
     const owners = new Map<string, OwnerState>();
     if (deletionPhase(object.metadata) === "live") {
       for (const reference of object.metadata?.ownerReferences ?? [])
@@ -112,7 +131,7 @@ export function garbageCollector(context: ControllerContext): Controller {
   /** Discovery may not have found the kind of a new object's owner yet. */
   function reportUnknownKind(node: GraphNode, { apiVersion, kind }: OwnerReference): void {
     const source = monitored.get(node.resource);
-    const object = source?.informer.lister.get(node.namespace === "" ? node.name : `${node.namespace}/${node.name}`);
+    const object = cachedObjectOf(node);
     if (source === undefined || object === undefined) return;
     if (clock.nowMs() - timeMs(object.metadata?.creationTimestamp) < 2 * discoveryIntervalMs) return;
     const message = `The owner's kind ${apiVersion} ${kind} is not served, so the object is kept: install that kind, or remove the reference`;
