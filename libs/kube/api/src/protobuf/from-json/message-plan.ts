@@ -177,24 +177,31 @@ function formOf(value: ValueSchema): ValueForm {
   }
 }
 
-const slotCounts = [16, 32, 64, 128, 256, 512, 1024];
+const slotCountMax = 1024;
+const slotCounts = [16, 32, 64, 128, 256, 512, slotCountMax];
 const hashFactors = Array.from({ length: 200 }, (_, at) => 2 * at + 3);
 
 /** Finds a table size and hash factor for which no two names collide. */
 function hashedNames(names: readonly Uint8Array[]): Pick<MessagePlan, "slots" | "hashFactor"> {
   assert(names.length < 0xff, "ranks are bytes");
-  for (const count of slotCounts) {
-    for (const hashFactor of count < names.length ? [] : hashFactors) {
+  // From this size, about one factor in seven fits. The search for a smaller table would delay a kind's first request.
+  for (const count of slotCounts.filter((size) => size >= Math.min(names.length ** 2 / 4, slotCountMax))) {
+    for (const hashFactor of hashFactors) {
       const slots = new Uint8Array(count);
-      for (const [rank, name] of names.entries()) slots[hashOf(name, hashFactor) & (count - 1)] = rank + 1;
-      if (slots.reduce((taken, slot) => taken + Math.min(slot, 1), 0) === names.length) return { slots, hashFactor };
+      const fits = names.every((name, rank) => {
+        const slot = hashOf(name, hashFactor) & (count - 1);
+        return slots[slot] === 0 && (slots[slot] = rank + 1) > 0;
+      });
+      if (fits) return { slots, hashFactor };
     }
   }
   throw new Error("no factor keeps the names of a type apart");
 }
 
 function hashOf(name: Uint8Array, factor: number): number {
-  return name.reduce((hash, byte) => nextHash(hash, factor, byte), 0);
+  let hash = 0;
+  for (const byte of name) hash = nextHash(hash, factor, byte);
+  return hash;
 }
 
 /** Extends a name's hash by one byte. */
