@@ -7,6 +7,7 @@ export type { ResourceStoreOptions } from "./resource-store.ts";
 export {
   type ConvertElsewhere,
   type EncodedBytes,
+  metadataJson,
   parseMetadata,
   readForeign,
   selectableOutline,
@@ -18,3 +19,4 @@ export type * from "./types.ts";
 export { followResource, type ResourceFollower } from "./follow-resource.ts";
 export { isCorruptRow, isReadable } from "./readable.ts";
 export { isSameObject, PreparedObject, storedValues, type EncodeForeign } from "./stored-values.ts";
+export { type Brief, briefsWithout } from "./json-brief.ts";

@@ -67,14 +67,14 @@ function addOutline(bytes: Uint8Array, start: number, parts: Uint8Array[], desce
   return at + 1;
 }
 
-const openingBrace = 0x7b;
-const closingBrace = 0x7d;
-const openingBracket = 0x5b;
-const closingBracket = 0x5d;
+export const openingBrace = 0x7b;
+export const closingBrace = 0x7d;
+export const openingBracket = 0x5b;
+export const closingBracket = 0x5d;
 const quote = 0x22;
 const backslash = 0x5c;
-const comma = 0x2c;
-const colon = 0x3a;
+export const comma = 0x2c;
+export const colon = 0x3a;
 const space = 0x20;
 const [openingPart, closingPart, commaPart] = [utf8("{"), utf8("}"), utf8(",")];
 const payloadNames = [utf8('"data"'), utf8('"binaryData"')];
@@ -104,12 +104,23 @@ export function endOf(bytes: Uint8Array, start: number): number {
   return at;
 }
 
+/** Past this many bytes, a native search for the next quote is worth its call. */
+const scannedStringBytesMax = 128;
+
 export function stringEnd(bytes: Uint8Array, start: number): number {
   if (bytes[start] !== quote) throw new Error(`no string at byte ${start} of the JSON`);
-  for (let at = start + 1; at < bytes.length; at++) {
-    const byte = bytes[at];
-    if (byte === quote) return at + 1;
-    if (byte === backslash) at += 1;
+  for (let at = start + 1; at < bytes.length;) {
+    for (const limit = Math.min(at + scannedStringBytesMax, bytes.length); at < limit; at++) {
+      const byte = bytes[at];
+      if (byte === quote) return at + 1;
+      if (byte === backslash) at += 1;
+    }
+    const next = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(quote, at);
+    if (next < 0) break;
+    let escapes = 0;
+    while (bytes[next - escapes - 1] === backslash) escapes += 1;
+    if (escapes % 2 === 0) return next + 1;
+    at = next + 1;
   }
   throw new Error(`the string at byte ${start} of the JSON has no end`);
 }
@@ -127,18 +138,18 @@ function nestedEnd(bytes: Uint8Array, start: number): number {
 export function nestedEndBefore(bytes: Uint8Array, start: number, limit: number): number | undefined {
   const length = Math.min(bytes.length, limit);
   let depth = 0;
-  for (let at = start; at < length; at++) {
-    const byte = bytes[at];
-    if (byte === quote) {
-      // This inlines `stringEnd`, because nearly all bytes pass through here.
-      for (at += 1; at < length && bytes[at] !== quote; at++) if (bytes[at] === backslash) at += 1;
-    } else if (byte === openingBrace || byte === openingBracket) depth += 1;
-    else if ((byte === closingBrace || byte === closingBracket) && --depth === 0) return at + 1;
+  for (let at = start; at < length;) {
+    let byte = bytes[at++];
+    if (byte === 0x22) {
+      // This inlines `stringEnd`, and has numbers for the characters, because nearly all bytes pass through here.
+      while (at < length && (byte = bytes[at++]) !== 0x22) if (byte === 0x5c) at += 1;
+    } else if (byte === 0x7b || byte === 0x5b) depth += 1;
+    else if ((byte === 0x7d || byte === 0x5d) && --depth === 0) return at;
   }
   return undefined;
 }
 
-function isSame(bytes: Uint8Array, start: number, end: number, name: Uint8Array): boolean {
+export function isSame(bytes: Uint8Array, start: number, end: number, name: Uint8Array): boolean {
   if (end - start !== name.length) return false;
   for (let i = 0; i < name.length; i++) if (bytes[start + i] !== name[i]) return false;
   return true;

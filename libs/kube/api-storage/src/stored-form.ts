@@ -132,15 +132,19 @@ export function labelsJson({ bytes, tailOffset }: EncodedBytes): Uint8Array | un
 
 /** Reads `metadata.uid` without parsing the rest. */
 export function uidOf(json: Uint8Array): string {
-  const metadata = memberOf(json, 0, metadataName);
+  const metadata = metadataJson(json);
   const value = metadata && memberOf(metadata, 0, uidName);
   const uid: unknown = value && JSON.parse(utf8TextStrict(value));
   return typeof uid === "string" ? uid : "";
 }
 
-/** Parses only the metadata of an object, without reading the bytes after it. */
+/** It does not read the bytes after the metadata. */
+export function metadataJson(json: Uint8Array): Uint8Array | undefined {
+  return memberOf(json, 0, metadataName);
+}
+
 export function parseMetadata(json: Uint8Array): JsonObject {
-  const value = memberOf(json, 0, metadataName);
+  const value = metadataJson(json);
   return value === undefined ? {} : parseObject(value);
 }
 

@@ -124,8 +124,9 @@ export { managedFieldsAfterScale, managedFieldsOfScale } from "./apply/scale-fie
 export type { ScaleMapping } from "./apply/scale-fields.ts";
 
 // Server-side tables.
-export { inRowOrder, partialObjectMetadata, renderTable } from "./tables/table.ts";
+export { inRowOrder, partialObjectMetadata, renderCells, renderTable, showsWholeMetadata } from "./tables/table.ts";
 export type { IncludeObject } from "./tables/table.ts";
+export type { KindTable, UnreadFields } from "./schema/kind-table.ts";
 export { tableFor } from "./tables/registry.ts";
 export { ageText } from "./tables/cells.ts";
 export { podSummary } from "./tables/pods.ts";

@@ -7,6 +7,7 @@ import type { Platform } from "@triarch/platform";
 import { type DocumentResponse, wholeBody } from "../request/response.ts";
 import { isConverted } from "../resources/stored-version.ts";
 import { type Form, rejectView } from "./accept.ts";
+import { copiedItems } from "./copied-views.ts";
 import { contentTypes, internalName, type ViewOptions } from "./encode.ts";
 import { decodeItem, type EncodeElsewhere, encodeItem, encodeStoredItem, isEncodedElsewhere } from "./encode-item.ts";
 import { listParts, type ListShape } from "./list-body.ts";
@@ -97,12 +98,12 @@ function itemEncoding(
     const encode = (item: EncodedObject): Uint8Array => messageOf(item).message();
     return form.view.kind === "plain" ? { encode, sizeOf: (item) => item.messageBytes() } : { encode };
   }
-  return {
-    encode: (item) =>
-      encodeElsewhere !== undefined && isEncodedElsewhere(resource, item, form)
-        ? encodeElsewhere(resource, item, format)
-        : encodeStoredItem(resource, item.json(), format),
-  };
+  const copy = copiedItems(resource, format);
+  const encode = (item: EncodedObject): Uint8Array | Promise<Uint8Array> =>
+    encodeElsewhere !== undefined && isEncodedElsewhere(resource, item, form)
+      ? encodeElsewhere(resource, item, format)
+      : encodeStoredItem(resource, item.json(), format);
+  return { encode: (item) => copy?.(item) ?? encode(item) };
 }
 
 function listHead(

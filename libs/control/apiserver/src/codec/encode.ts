@@ -9,7 +9,7 @@ import {
   textAt,
 } from "@triarch/apimachinery";
 import type { EncodedObject } from "@triarch/api-storage";
-import { isConverted, servedObject } from "../resources/stored-version.ts";
+import { isServedAsStored, servedObject } from "../resources/stored-version.ts";
 import { type DocumentResponse, statusResponse } from "../request/response.ts";
 import { type Encoding, type Form, negotiateStatus, rejectView } from "./accept.ts";
 import { storedBody } from "./messages.ts";
@@ -33,7 +33,7 @@ export function storedResponse(
   if (options.project !== undefined) {
     return objectResponse(resource, options.project(servedObject(resource, object.object())), form, options);
   }
-  if (form.encoding === "json" && form.view.kind === "plain" && !isConverted(resource)) {
+  if (form.encoding === "json" && form.view.kind === "plain" && isServedAsStored(resource, object)) {
     return response(object.json(), "json", options.statusCode);
   }
   const body = storedBody(resource, object, form);

@@ -2,10 +2,14 @@
 // the others are encoded per response.
 import { apiVersionOf, firstField, inEnvelope, protobufMessage, type ResourceInfo, typeNameOfKind } from "@triarch/api";
 import { isConverted } from "../resources/stored-version.ts";
-import type { EncodedObject, EncodeForeign } from "@triarch/api-storage";
+import { type EncodedObject, type EncodeForeign, metadataJson } from "@triarch/api-storage";
+import { utf8 } from "@triarch/base";
 import type { Form } from "./accept.ts";
 
 const metadataKind = "PartialObjectMetadata";
+/** A longer object is mostly data, whose message would be encoded and cached for nothing. */
+const wholeMessageBytesMax = 32 * 1024;
+const [metadataStart, metadataEnd] = [utf8('{"metadata":'), utf8("}")];
 
 /** A list first reads each item's length, and later its message. */
 export interface MessageItem {
@@ -46,8 +50,15 @@ export const encodeForeign: EncodeForeign = (resource, json) =>
  * object's own message.
  */
 function metadataItem(resource: ResourceInfo, apiVersion: string, object: EncodedObject): MessageItem {
-  const message = hasMessage(resource)
-    ? (): Uint8Array => firstField(object.message())
-    : (): Uint8Array => protobufMessage(apiVersion, metadataKind, object.json()).slice();
+  const message =
+    hasMessage(resource) && object.json().length <= wholeMessageBytesMax
+      ? (): Uint8Array => firstField(object.message())
+      : (): Uint8Array => metadataMessage(apiVersion, object);
   return { messageBytes: () => message().length, message };
+}
+
+/** The message of a PartialObjectMetadata, without reading what follows the metadata. */
+export function metadataMessage(apiVersion: string, object: EncodedObject): Uint8Array {
+  const json = Buffer.concat([metadataStart, metadataJson(object.json()) ?? utf8("{}"), metadataEnd]);
+  return protobufMessage(apiVersion, metadataKind, json).slice();
 }

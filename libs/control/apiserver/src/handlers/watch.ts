@@ -16,7 +16,7 @@ import {
 } from "../codec/encode-item.ts";
 import { isTrue } from "../request/request-info.ts";
 import { TurnBudget } from "../request/turn-budget.ts";
-import { isConverted, servedObject, storedResource } from "../resources/stored-version.ts";
+import { isConverted, isServedAsStored, servedObject, storedResource } from "../resources/stored-version.ts";
 import {
   type EncodedObject,
   type FieldMatcher,
@@ -159,7 +159,8 @@ function eventWriter(
   const { view, encoding } = form;
   const project = projectionOf(call);
   const isWhole = project === undefined;
-  if (isWhole && view.kind === "plain" && encoding === "json" && !isConverted(resource)) return (event) => event.line();
+  const isPlainJson = isWhole && view.kind === "plain" && encoding === "json";
+  if (isPlainJson && !isConverted(resource)) return (event) => event.line();
   const isUnfiltered = isWhole && selector === undefined;
   const needsMetadataOnly = isUnfiltered && !isConverted(resource) && view.kind === "metadata";
   const encodeElsewhere =
@@ -173,6 +174,7 @@ function eventWriter(
   });
   const encodeHere = (event: WatchEvent, shown: ResourceInfo): Uint8Array | undefined => {
     if (event.kind === "bookmark") return encodeItem(resource, servedBookmark(resource, event), formatOf("BOOKMARK"));
+    if (isPlainJson && isUnfiltered && isServedAsStored(shown, event.object)) return event.line();
     const frame = isUnfiltered ? sharedFrame(resource, form, event) : undefined;
     if (frame !== undefined) return frame;
     if (needsMetadataOnly) return encodeStoredItem(resource, event.object.json(), formatOf(event.type));

@@ -9,8 +9,17 @@ import {
   storageApiVersion,
 } from "@triarch/api";
 import { type EncodedObject, uidOf } from "@triarch/api-storage";
-import { deepCopy, type JsonObject, type MutableObject, objectAt, parseExactJson, textAt } from "@triarch/apimachinery";
+import {
+  deepCopy,
+  deepEqual,
+  type JsonObject,
+  type MutableObject,
+  objectAt,
+  parseExactJson,
+  textAt,
+} from "@triarch/apimachinery";
 import { assertDefined, utf8Text } from "@triarch/base";
+import { isLargeJson } from "../request/large-documents.ts";
 
 /** Returns the resource in its storage version, which is `resource` itself if it has only one version. */
 export function storedResource(resource: ResourceInfo): ResourceInfo {
@@ -23,6 +32,28 @@ export function storedResource(resource: ResourceInfo): ResourceInfo {
 export function isConverted(resource: ResourceInfo): boolean {
   // A definition's current schema also applies to objects that were stored earlier.
   return resource.custom !== undefined || storageApiVersion(resource) !== apiVersionOf(resource);
+}
+
+/** By the `read` of a definition's version. An entry lives as long as both that and its object. */
+const unchangedCustom = new WeakMap<CustomType["read"], WeakMap<EncodedObject, boolean>>();
+
+/**
+ * Whether `servedObject` would return an equal object, so that the stored bytes can be sent. For a custom resource the
+ * first call finds that out, unless the object is too large to be parsed on this thread.
+ */
+export function isServedAsStored(resource: ResourceInfo, item: EncodedObject): boolean {
+  const { custom } = resource;
+  if (custom === undefined) return !isConverted(resource);
+  if (custom.storageVersion !== resource.version) return false;
+  return unchangedCustom
+    .getOrInsertComputed(custom.read, () => new WeakMap())
+    .getOrInsertComputed(item, () => {
+      if (isLargeJson(item.json())) return false;
+      const stored = parseExactJson(utf8Text(item.json())) as JsonObject;
+      return (
+        textAt(stored, "apiVersion") === apiVersionOf(resource) && deepEqual(servedObject(resource, stored), stored)
+      );
+    });
 }
 
 /**

@@ -11,12 +11,19 @@ export interface ColumnDefinition {
   readonly priority: number;
 }
 
+/** A tree of field names. `*` is every other member of an object, or each item of a list. `false` exempts a name from it. */
+export interface UnreadFields {
+  readonly [name: string]: UnreadFields | boolean;
+}
+
 /** `cells` returns one cell per column, in column order. */
 export interface KindTable {
   readonly columns: readonly ColumnDefinition[];
   cells(object: JsonObject, nowMs: number): readonly JsonValue[];
   /** The conditions of a row, by which kubectl recognizes finished pods. */
   conditions?(object: JsonObject): readonly JsonObject[];
+  /** Large values that no cell depends on. A caller may pass empty strings in their place. */
+  readonly unread?: UnreadFields;
   /** Sorts the rows. Without it, they keep the order of the list. */
   readonly compare?: (left: JsonObject, right: JsonObject) => number;
 }

@@ -148,6 +148,7 @@ export const customResourceDefinitionTable: Printer = {
     ShortNames: "Its short names.",
     Established: "Whether the resource is served.",
   },
+  unread: { spec: { versions: { "*": { schema: true } } } },
   cells: (object) => {
     const { metadata, spec = {}, status } = sparse<CustomResourceDefinition>(object);
     const versions = (spec.versions ?? [])

@@ -37,6 +37,7 @@ export const nodeTable: Printer = {
     "Kernel-Version": "Version of the kernel.",
     "Container-Runtime": "Container runtime and its version.",
   },
+  unread: { status: { images: true } },
   cells: (object, nowMs) => {
     const { status } = typed<Node>(object);
     const info = status?.nodeInfo;
@@ -89,6 +90,7 @@ function orUnknown(text: string | undefined): string {
 export const configMapTable: Printer = {
   columns: { Name: nameDescription, ...dataColumn, Age: ageDescription },
   cells: (object, nowMs) => [nameOf(object), keys(object, "data") + keys(object, "binaryData"), ageOf(object, nowMs)],
+  unread: { data: { "*": true }, binaryData: { "*": true } },
 };
 
 export const secretTable: Printer = {
@@ -99,6 +101,7 @@ export const secretTable: Printer = {
     keys(object, "data"),
     ageOf(object, nowMs),
   ],
+  unread: { data: { "*": true } },
 };
 
 export const serviceAccountTable: Printer = {

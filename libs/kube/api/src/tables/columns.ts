@@ -21,6 +21,8 @@ export const nameColumn: ColumnDefinition = {
   priority: 0,
 };
 
+const unreadMetadata = { metadata: { managedFields: true } } as const;
+
 /** The table of kinds without columns of their own. */
 export const plainTable: KindTable = {
   columns: [
@@ -28,6 +30,7 @@ export const plainTable: KindTable = {
     { name: "Created At", type: "date", format: "", description: "When the object was created.", priority: 0 },
   ],
   cells: (object) => [nameOf(object), textAt(objectAt(object, "metadata"), "creationTimestamp")],
+  unread: unreadMetadata,
 };
 
 /** By `group/resource`. Columns are separated by `;`, and each has the form `name|type|format|priority`. */
@@ -41,5 +44,5 @@ export function withGeneratedColumns(groupResource: string, printer: Printer): K
   });
   const [wanted, printed] = [columns.map(({ name }) => name).join(", "), Object.keys(printer.columns).join(", ")];
   assert(wanted === printed, `tables: ${groupResource} needs cells for ${wanted}, but its printer has ${printed}`);
-  return { ...printer, columns };
+  return { ...printer, columns, unread: { ...unreadMetadata, ...printer.unread } };
 }

@@ -11,6 +11,10 @@ import {
 import { ageOf, ageText, holds, nameOf, orNone } from "./cells.ts";
 import { ageDescription, nameDescription, type Printer } from "./columns.ts";
 
+const unreadStatuses = {
+  "*": { "*": true, name: false, ready: false, started: false, restartCount: false, state: false, lastState: false },
+};
+
 export const podTable: Printer = {
   columns: {
     Name: nameDescription,
@@ -22,6 +26,17 @@ export const podTable: Printer = {
     Node: "Node the pod is bound to.",
     "Nominated Node": "Node on which other pods are being preempted for this pod.",
     "Readiness Gates": "Satisfied readiness gates out of the total.",
+  },
+  unread: {
+    metadata: { annotations: true, managedFields: true },
+    spec: {
+      "*": true,
+      nodeName: false,
+      readinessGates: false,
+      containers: { "*": true },
+      initContainers: { "*": { "*": true, name: false, restartPolicy: false } },
+    },
+    status: { containerStatuses: unreadStatuses, initContainerStatuses: unreadStatuses },
   },
   cells: (object, nowMs) => {
     const pod = typed<Pod>(object);

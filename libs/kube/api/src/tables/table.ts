@@ -1,6 +1,6 @@
 // Renders the server-side tables that `kubectl get` prints. Each row has the cells of one object and, depending on the
 // request, its metadata, the whole object or neither.
-import { isObject, type JsonObject, type JsonValue, objectAt } from "@triarch/apimachinery";
+import { isObject, type JsonObject, type JsonValue, objectAt, withTypedCache } from "@triarch/apimachinery";
 import { templateGenerationAnnotation } from "../structure/field-annotations.ts";
 import type { KindTable } from "../schema/kind-table.ts";
 
@@ -34,15 +34,19 @@ export function renderTable(table: KindTable, objects: readonly JsonObject[], op
     apiVersion,
     metadata: options.listMetadata ?? (single === undefined ? {} : { resourceVersion: single }),
     columnDefinitions: withColumns ? table.columns.map((column) => ({ ...column })) : null,
-    rows: objects.map((object) => {
-      const conditions = table.conditions?.(object) ?? [];
-      return {
-        cells: table.cells(object, nowMs),
-        ...(conditions.length === 0 ? {} : { conditions }),
-        object: rowObject(object, includeObject, apiVersion),
-      };
-    }),
+    rows: objects.map((object) => ({
+      ...renderCells(table, object, nowMs),
+      object: rowObject(object, includeObject, apiVersion),
+    })),
   };
+}
+
+/** A row without its object. */
+export function renderCells(table: KindTable, object: JsonObject, nowMs: number): JsonObject {
+  return withTypedCache([object], () => {
+    const conditions = table.conditions?.(object) ?? [];
+    return { cells: table.cells(object, nowMs), ...(conditions.length === 0 ? {} : { conditions }) };
+  });
 }
 
 function rowObject(object: JsonObject, include: IncludeObject, apiVersion: string): JsonValue {
@@ -53,11 +57,15 @@ function rowObject(object: JsonObject, include: IncludeObject, apiVersion: strin
 /** Returns the object's metadata as a PartialObjectMetadata. */
 export function partialObjectMetadata(object: JsonObject, apiVersion = metaVersion): JsonObject {
   const metadata = objectAt(object, "metadata") ?? {};
-  const shown = object["kind"] === "DaemonSet" ? withoutTemplateGeneration(metadata) : metadata;
+  const shown = showsWholeMetadata(object["kind"]) ? metadata : withoutTemplateGeneration(metadata);
   return { kind: "PartialObjectMetadata", apiVersion, metadata: shown };
 }
 
 /** A DaemonSet's template generation annotation appears only in the full object. */
+export function showsWholeMetadata(kind: JsonValue | undefined): boolean {
+  return kind !== "DaemonSet";
+}
+
 function withoutTemplateGeneration(metadata: JsonObject): JsonObject {
   const { annotations, ...rest } = metadata;
   if (!isObject(annotations)) return metadata;

@@ -33,6 +33,14 @@ const currentColumn = { Current: "Pods that exist." };
 const readyCountColumn = { Ready: "Pods that are ready." };
 const templateColumns = { ...containersColumn, ...imagesColumn, ...selectorColumn };
 
+const unreadTemplate = {
+  template: {
+    metadata: true,
+    spec: { "*": true, nodeSelector: false, containers: { "*": { "*": true, name: false, image: false } } },
+  },
+};
+const unread = { metadata: { annotations: true, managedFields: true }, spec: unreadTemplate };
+
 export const deploymentTable: Printer = {
   columns: {
     Name: nameDescription,
@@ -42,6 +50,7 @@ export const deploymentTable: Printer = {
     Age: ageDescription,
     ...templateColumns,
   },
+  unread,
   cells: (object, nowMs) => {
     const { spec, status } = typed<Deployment>(object);
     const containers = spec?.template?.spec?.containers;
@@ -82,6 +91,7 @@ export const replicaSetTable: Printer = {
     Age: ageDescription,
     ...templateColumns,
   },
+  unread,
   cells: (object, nowMs) => {
     return [...replicaCells(object, nowMs), selectorText(typed<ReplicaSet>(object).spec?.selector)];
   },
@@ -99,6 +109,7 @@ export const daemonSetTable: Printer = {
     Age: ageDescription,
     ...templateColumns,
   },
+  unread,
   cells: (object, nowMs) => {
     const { spec, status } = typed<DaemonSet>(object);
     const podSpec = spec?.template?.spec;
@@ -126,6 +137,7 @@ export const statefulSetTable: Printer = {
     ...containersColumn,
     ...imagesColumn,
   },
+  unread,
   cells: (object, nowMs) => {
     const { spec, status } = typed<StatefulSet>(object);
     const containers = spec?.template?.spec?.containers;
@@ -143,6 +155,7 @@ export const jobTable: Printer = {
     Age: ageDescription,
     ...templateColumns,
   },
+  unread,
   cells: (object, nowMs) => {
     const { spec, status } = typed<Job>(object);
     const containers = spec?.template?.spec?.containers;
@@ -190,6 +203,7 @@ export const cronJobTable: Printer = {
     Age: ageDescription,
     ...templateColumns,
   },
+  unread: { ...unread, spec: { jobTemplate: { spec: unreadTemplate } } },
   cells: (object, nowMs) => {
     const { spec, status } = typed<CronJob>(object);
     const jobSpec = spec?.jobTemplate?.spec;
