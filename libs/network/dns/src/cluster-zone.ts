@@ -84,7 +84,7 @@ function serviceRecords(
   if (prefix.length > 2) return undefined;
   const virtual = clusterIpHosts(zone, service);
   let hosts = virtual.length > 0 ? virtual : undefined;
-  if (prefix.length === 1) hosts = endpointHosts(zone, service).filter((host) => host.name === name);
+  if (prefix.length === 1) hosts = endpointHosts(zone, service, prefix[0]);
   hosts ??= endpointHosts(zone, service);
   const records =
     prefix.length === 2
@@ -136,6 +136,7 @@ export function pointerRecords(zone: Zone, name: string, ip: string): ZoneRecord
 
 /** The canonical address that a name under in-addr.arpa or ip6.arpa stands for. */
 export function reversedAddress(name: string): string | undefined {
+  if (!name.endsWith(".arpa")) return undefined;
   const labels = name.split(".").slice(0, -2).reverse();
   if (/^([0-9a-f]\.){32}ip6\.arpa$/.test(name)) {
     return formatIp("IPv6", BigInt(`0x${labels.join("")}`));
@@ -151,14 +152,18 @@ function clusterIpHosts(zone: Zone, service: Service): Host[] {
     .map((ip) => ({ name: nameOf(zone, service), ip, ports }));
 }
 
-function endpointHosts(zone: Zone, service: Service): Host[] {
+/** @param wanted the first label of their name. Default: any */
+function endpointHosts(zone: Zone, service: Service, wanted?: string): Host[] {
   const hosts: Host[] = [];
+  const serviceName = nameOf(zone, service);
   for (const slice of zone.source.slicesOf(`${service.metadata?.namespace}/${service.metadata?.name}`)) {
     if (slice.addressType === "FQDN") continue;
     for (const { addresses, hostname, conditions } of slice.endpoints ?? []) {
       const ip = addresses?.[0];
       if (ip === undefined || conditions?.ready === false) continue;
-      hosts.push({ name: `${hostname ?? dashed(ip)}.${nameOf(zone, service)}`, ip, ports: slice.ports ?? [] });
+      const label = hostname ?? dashed(ip);
+      if (wanted === undefined || label === wanted)
+        hosts.push({ name: `${label}.${serviceName}`, ip, ports: slice.ports ?? [] });
     }
   }
   return hosts;

@@ -62,8 +62,7 @@ export class Forwarder {
     const servers = [...list.slice(0, serversTriedMax).entries()];
     const preferred = this.#preferred.get(list) ?? 0;
     for (const [index, server] of [...servers.slice(preferred), ...servers.slice(0, preferred)]) {
-      const timeout = AbortSignal.timeout(this.#options.timeoutMs ?? 2000);
-      const resolution = await exchange(server, question, timeout).catch(() => undefined);
+      const resolution = await exchange(server, question, this.#options.timeoutMs ?? 2000).catch(() => undefined);
       if (resolution?.rcode !== rcodes.noError && resolution?.rcode !== rcodes.nxDomain) continue;
       this.#preferred.set(list, index);
       return this.#store(key, resolution);

@@ -6,12 +6,15 @@ const labelBytesMax = 63;
 /** 255 on the wire, with the first length byte and the root label. */
 const nameBytesMax = 253;
 
+/** Nearly every name, which one match checks whole. */
+const plainName = /^[\w-]{1,63}(?:\.[\w-]{1,63})*\.?$/;
+
 /** The fields of dns-packet's record data that hold a name. */
 const nameFields = ["target", "exchange", "mname", "rname", "replacement", "signersName", "nextDomain"];
 const typesWithNameAsData = ["CNAME", "DNAME", "NS", "PTR"];
 
 export function isEncodableName(name: string): boolean {
-  if (name === "" || name === ".") return true;
+  if (name === "" || name === "." || (name.length <= nameBytesMax && plainName.test(name))) return true;
   const relative = name.endsWith(".") ? name.slice(0, -1) : name;
   // The encoder removes a dot next to any line terminator. U+FFFD stands for bytes that were not UTF-8.
   if (Buffer.byteLength(relative) > nameBytesMax || /[\n\r\u2028\u2029\ufffd]/.test(relative)) return false;

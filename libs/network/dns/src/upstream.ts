@@ -1,7 +1,6 @@
 // One exchange with an upstream name server, and the list of those servers in resolv.conf.
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
-import { on, once } from "node:events";
 import { connect, isIP } from "node:net";
 import packet, { type DecodedPacket, type Question } from "dns-packet";
 import { decodeMessage, ednsRecord, frame, readFrames, type Resolution } from "./message.ts";
@@ -18,9 +17,12 @@ export function parseNameServers(text: string): NameServer[] {
     .filter(({ host }) => isIP(host) !== 0);
 }
 
+/** @returns undefined for a message that is not the response */
+type ReadResponse = (bytes: Buffer) => DecodedPacket | undefined;
+
 /** Queries over UDP with a random id and source port, and again over TCP if the response is truncated. */
-export async function exchange(server: NameServer, question: Question, signal: AbortSignal): Promise<Resolution> {
-  const id = randomInt(65_536);
+export async function exchange(server: NameServer, question: Question, timeoutMs: number): Promise<Resolution> {
+  const [id, startedMs] = [randomInt(65_536), performance.now()];
   const query = packet.encode({
     type: "query",
     id,
@@ -28,32 +30,55 @@ export async function exchange(server: NameServer, question: Question, signal: A
     questions: [question],
     additionals: [ednsRecord],
   });
-  let response = await firstMatch(overUdp(server, query, signal), id, question);
-  if (response.flag_tc) response = await firstMatch(overTcp(server, query, signal), id, question);
+  const read: ReadResponse = (bytes) => {
+    const message = decodeMessage(bytes);
+    const echoed = message?.type === "response" && message.id === id ? message.questions?.[0] : undefined;
+    return echoed?.type === question.type && echoed.name.toLowerCase() === question.name ? message : undefined;
+  };
+  let response = await overUdp(server, query, read, timeoutMs);
+  if (response.flag_tc) {
+    const leftMs = Math.max(0, Math.ceil(startedMs + timeoutMs - performance.now()));
+    response = await overTcp(server, query, read, AbortSignal.timeout(leftMs));
+  }
   return { rcode: (response.flags ?? 0) & 0xf, answers: response.answers, authorities: response.authorities };
 }
 
-async function firstMatch(messages: AsyncIterable<Buffer>, id: number, question: Question): Promise<DecodedPacket> {
-  for await (const bytes of messages) {
-    const message = decodeMessage(bytes);
-    if (message?.type !== "response" || message.id !== id) continue;
-    const echoed = message.questions?.[0];
-    if (echoed?.type === question.type && echoed.name.toLowerCase() === question.name) return message;
+/** Nearly every forwarded query ends here, and a signal and an iterator of events would cost more than its socket. */
+async function overUdp(
+  server: NameServer,
+  query: Buffer,
+  read: ReadResponse,
+  timeoutMs: number,
+): Promise<DecodedPacket> {
+  const { promise, resolve, reject } = Promise.withResolvers<DecodedPacket>();
+  const socket = createSocket(isIP(server.host) === 6 ? "udp6" : "udp4");
+  const timer = setTimeout(() => reject(new Error("the name server has not responded")), timeoutMs);
+  socket.on("error", reject);
+  socket.on("connect", () => socket.send(query));
+  socket.on("message", (bytes) => {
+    const response = read(bytes);
+    if (response !== undefined) resolve(response);
+  });
+  try {
+    socket.connect(server.port, server.host);
+    return await promise;
+  } finally {
+    clearTimeout(timer);
+    socket.close();
   }
-  throw new Error("the name server closed the connection without a response");
 }
 
-async function* overUdp(server: NameServer, query: Buffer, signal: AbortSignal): AsyncGenerator<Buffer> {
-  await using socket = createSocket(isIP(server.host) === 6 ? "udp6" : "udp4");
-  // `once` and `on` report errors; this listener covers the time between and after them.
-  socket.on("error", () => undefined).connect(server.port, server.host);
-  await once(socket, "connect", { signal });
-  socket.send(query);
-  for await (const [bytes] of on(socket, "message", { signal })) yield bytes as Buffer;
-}
-
-function overTcp(server: NameServer, query: Buffer, signal: AbortSignal): AsyncGenerator<Buffer> {
+async function overTcp(
+  server: NameServer,
+  query: Buffer,
+  read: ReadResponse,
+  signal: AbortSignal,
+): Promise<DecodedPacket> {
   const socket = connect({ ...server, signal });
   socket.write(frame(query));
-  return readFrames(socket);
+  for await (const bytes of readFrames(socket)) {
+    const response = read(bytes);
+    if (response !== undefined) return response;
+  }
+  throw new Error("the name server closed the connection without a response");
 }
