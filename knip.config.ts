@@ -36,7 +36,7 @@ const rootEntries = [
   "test/simulation/worker.ts",
   "test/support/server-child.ts",
   "tools/reference/*.ts",
-  "tools/bench/{etcd/store-member,peers/bare-server}.ts",
+  "tools/bench/{etcd/store-member,peers/bare-server,wide/dns-server}.ts",
   "tools/lint/{effects,layers,import-order}.js",
   "tools/monitoring/panels.ts",
   "tools/package/check-traefik.ts",

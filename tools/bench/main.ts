@@ -1,10 +1,10 @@
 // Benchmarks. Usage: npm run bench -- NAME [--rounds N] [--seconds S] [--only TEXT] [--json] [--save]
-//   build-peers  builds etcd, etcdutl, etcd's benchmark and Kubernetes' servers with Go. The benchmarks put them on their PATH
+//   build-peers  builds etcd, etcdutl, etcd's benchmark, CoreDNS and Kubernetes' servers with Go. The benchmarks put them on their PATH
 //   published [PART...]  runs and saves the benchmarks of docs/reference/performance.md; see publish/published-set.ts
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
 //           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
-//   wide    over a hundred operations of the API, kubectl, helm, the controllers and the store beside Kubernetes and etcd, small and
-//           large: in a loop, on the first call and after a silence. --only takes a regular expression for the rows
+//   wide    over a hundred operations of the API, kubectl, helm, the controllers, the store and DNS beside their peers, small and
+//           large: in a loop, on the first call and after BENCH_SILENCE_SECONDS (60). --only takes a regular expression for the rows
 //   lone-put  the latency of one client's puts at the leader and at a follower, beside etcd and --baseline DIR
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy

@@ -1,4 +1,4 @@
-// The current releases of etcd and Kubernetes, built from their Go modules. Unlike the programs of the long tests they are
+// The current releases of etcd, Kubernetes and CoreDNS, built from their Go modules. Unlike the programs of the long tests they are
 // optimized as a release is, or a comparison would flatter triarch.
 import { existsSync } from "node:fs";
 import { mkdir, mkdtempDisposable, rename } from "node:fs/promises";
@@ -22,6 +22,7 @@ const peerPrograms: Readonly<Record<string, DependencyProgram>> = {
   etcdutl: etcdProgram("etcdutl/v3"),
   // It is only the load, and not every module proxy has a later release of its module.
   benchmark: etcdProgram("v3", "tools/benchmark", "3.7.3"),
+  coredns: { module: "github.com/coredns/coredns", version: "v1.15.0", main: "", siblingVersion: "", linkerFlags: [] },
   "kube-apiserver": kubernetesProgram("kube-apiserver", kubernetesVersion),
   "kube-controller-manager": kubernetesProgram("kube-controller-manager", kubernetesVersion),
   "kube-scheduler": kubernetesProgram("kube-scheduler", kubernetesVersion),

@@ -34,14 +34,33 @@ const timeoutMs = 120_000;
 const windowBytes = { stream: 4 * 2 ** 20, session: 2 ** 30 };
 
 export class ApiClient implements Disposable {
-  readonly #session: ClientHttp2Session;
+  readonly #url: string;
+  readonly #access: ClusterAccess;
+  #session: ClientHttp2Session;
+  #isClosed = false;
   /** Of the bodies, as they were sent. */
   receivedBytes = 0;
 
-  constructor(url: string, { caPem: ca, clientCertificatePem: cert, clientKeyPem: key }: ClusterAccess) {
+  constructor(url: string, access: ClusterAccess) {
+    this.#url = url;
+    this.#access = access;
+    this.#session = this.#connect();
+  }
+
+  /** A server ends an idle connection. It is replaced at once, so that no call is timed with a handshake. */
+  #connect(): ClientHttp2Session {
+    const { caPem: ca, clientCertificatePem: cert, clientKeyPem: key } = this.#access;
     const settings = { initialWindowSize: windowBytes.stream };
-    this.#session = connect(url, { ca, cert, key, settings, maxSessionMemory: 1_000 });
-    this.#session.once("connect", () => this.#session.setLocalWindowSize(windowBytes.session));
+    const session = connect(this.#url, { ca, cert, key, settings, maxSessionMemory: 1_000 });
+    // The next call reports an error.
+    session.on("error", () => undefined);
+    session.once("connect", () => {
+      session.setLocalWindowSize(windowBytes.session);
+      session.once("close", () => {
+        if (!this.#isClosed) this.#session = this.#connect();
+      });
+    });
+    return session;
   }
 
   /** @throws Error for a status that is not expected */
@@ -81,6 +100,7 @@ export class ApiClient implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     this.#session.destroy();
   }
 

@@ -1,4 +1,4 @@
-// Many different operations beside Kubernetes and etcd, each on a small and on a large cluster. The other benchmarks
+// Many different operations beside Kubernetes, etcd and CoreDNS, each on a small and on a large cluster. The other benchmarks
 // repeat a few requests until their code is compiled, which hides what a user of a small cluster waits for.
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,6 +11,8 @@ import { BenchCluster } from "../etcd/clusters.ts";
 import { progress } from "../figures.ts";
 import { ApiClient } from "./api-client.ts";
 import { controllerOperations } from "./controller-operations.ts";
+import { dnsOperations, type DnsSide } from "./dns-operations.ts";
+import { startDnsSides } from "./dns-sides.ts";
 import { measure, type MeasureOptions } from "./measure.ts";
 import { scales, type ApiSide, type Operation, type Scale, type Side } from "./operation.ts";
 import { populate } from "./population.ts";
@@ -42,6 +44,7 @@ export async function benchWide(options: {
       all.filter(({ name }) => pattern.test(`${name} ×${scale}`));
     rows.push(...(await measureApi(select(apiOperations), scale, measuring)));
     rows.push(...(await measureStore(select(storeOperations), scale, measuring)));
+    rows.push(...(await measureDns(select(dnsOperations), scale, measuring)));
   }
   if (rows.length === 0) throw new Error(`no operation matches ${options.only}`);
   return options.json ? JSON.stringify(rows) : report(rows);
@@ -105,6 +108,16 @@ async function measureStore(
   const peer = await sideOf(await BenchCluster.etcd(folder, storeBasePort + 100));
   const ours = await sideOf(await BenchCluster.ours(folder, storeBasePort));
   return await measure(operations, { ours, peer }, options);
+}
+
+async function measureDns(
+  operations: readonly Operation<DnsSide>[],
+  scale: Scale,
+  options: MeasureOptions,
+): Promise<Row[]> {
+  if (operations.length === 0) return [];
+  await using resources = new AsyncDisposableStack();
+  return await measure(operations, await startDnsSides(resources, await newFolder(resources), scale), options);
 }
 
 async function newFolder(resources: AsyncDisposableStack): Promise<string> {
