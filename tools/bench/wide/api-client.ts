@@ -5,7 +5,7 @@ import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } f
 import { gunzipSync } from "node:zlib";
 import type { ClusterAccess } from "@triarch/client";
 
-export const json = "application/json";
+const json = "application/json";
 
 export interface Call {
   readonly method?: "POST" | "PUT" | "PATCH" | "DELETE";

@@ -22,7 +22,7 @@ import { fillStore, storeOperations, type StoreSide } from "./store-operations.t
 import { report, type Row } from "./summary.ts";
 import { writeOperations } from "./write-operations.ts";
 
-export const apiOperations = [...readOperations, ...writeOperations, ...programOperations, ...controllerOperations];
+const apiOperations = [...readOperations, ...writeOperations, ...programOperations, ...controllerOperations];
 
 const missingPeers = "the peers are not on the PATH; `npm run bench -- build-peers` builds them";
 /** Kubernetes' garbage collector looks for new resources every 30 s. */
@@ -64,11 +64,7 @@ async function measureApi(
 }
 
 /** Its clients connect to the first server, without a balancer. */
-export async function startApiSide(
-  resources: AsyncDisposableStack,
-  start: StartControlPlane,
-  scale: Scale,
-): Promise<ApiSide> {
+async function startApiSide(resources: AsyncDisposableStack, start: StartControlPlane, scale: Scale): Promise<ApiSide> {
   const plane = await start(resources, { withScheduler: false });
   if (plane === undefined) throw new Error(missingPeers);
   const access = await readKubeconfig(plane.kubeconfig, () => undefined, { platform });

@@ -4,14 +4,14 @@ import { podManifest } from "../api/manifests.ts";
 import { numberMark } from "../api/request-shape.ts";
 
 export const group = "bench.example";
-export const labelsOf = (name: string): Record<string, string> => ({
+const labelsOf = (name: string): Record<string, string> => ({
   app: name,
   "app.kubernetes.io/name": name,
   "app.kubernetes.io/managed-by": "Helm",
 });
 
 /** Base64 that does not compress, like a release of Helm. */
-export function noise(seed: string, bytes: number): string {
+function noise(seed: string, bytes: number): string {
   return createHash("shake256", { outputLength: bytes }).update(seed).digest("base64");
 }
 

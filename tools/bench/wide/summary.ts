@@ -22,7 +22,7 @@ const slowRatio = 0.9;
 const lateMs = 100;
 const largeFactor = 1.2;
 
-export function ratioOf({ ours, peer }: Row, figure: keyof Figures): number {
+function ratioOf({ ours, peer }: Row, figure: keyof Figures): number {
   return peer[figure] / ours[figure];
 }
 

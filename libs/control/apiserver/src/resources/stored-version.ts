@@ -34,8 +34,8 @@ export function isConverted(resource: ResourceInfo): boolean {
   return resource.custom !== undefined || storageApiVersion(resource) !== apiVersionOf(resource);
 }
 
-/** By the `read` of a definition's version. An entry lives as long as both that and its object. */
-const unchangedCustom = new WeakMap<CustomType["read"], WeakMap<EncodedObject, boolean>>();
+/** By the table of a definition's version, which its copies share. An entry lives as long as both that and its object. */
+const unchangedCustom = new WeakMap<CustomType["table"], WeakMap<EncodedObject, boolean>>();
 
 /**
  * Whether `servedObject` would return an equal object, so that the stored bytes can be sent. For a custom resource the
@@ -46,7 +46,7 @@ export function isServedAsStored(resource: ResourceInfo, item: EncodedObject): b
   if (custom === undefined) return !isConverted(resource);
   if (custom.storageVersion !== resource.version) return false;
   return unchangedCustom
-    .getOrInsertComputed(custom.read, () => new WeakMap())
+    .getOrInsertComputed(custom.table, () => new WeakMap())
     .getOrInsertComputed(item, () => {
       if (isLargeJson(item.json())) return false;
       const stored = parseExactJson(utf8Text(item.json())) as JsonObject;
