@@ -285,7 +285,8 @@ const namedSuites: readonly Suite[] = [
   { ...long, name: "long-cluster", files: ["test/{cluster,drills}/**/*.long.ts"], budgetMinutes: 90 },
   { ...long, name: "long-hosts", files: ["test/hosts/**/*.long.ts"], budgetMinutes: 120 },
   { ...long, name: "long-install", files: ["test/{install,docs}/**/*.long.ts"], budgetMinutes: 180 },
-  { ...long, name: "long-lab", files: ["test/lab/*.long.ts"], budgetMinutes: 130 },
+  // The quiet hour of the notifications follows half an hour of failures.
+  { ...long, name: "long-lab", files: ["test/lab/*.long.ts"], budgetMinutes: 130, timeoutMinutes: 120 },
   { ...long, name: "long-recovery", files: ["test/recovery/**/*.long.ts"], budgetMinutes: 60 },
 ];
 
