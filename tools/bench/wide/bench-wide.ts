@@ -6,9 +6,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { readKubeconfig, renderKubeconfig } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
+import { ensureClientPrograms } from "../../test/client-programs.ts";
 import { startKubernetes, startTriarch, type StartControlPlane } from "../controllers/control-planes.ts";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { progress } from "../figures.ts";
+import { thisCheckout } from "../servers.ts";
 import { ApiClient } from "./api-client.ts";
 import { controllerOperations } from "./controller-operations.ts";
 import { dnsOperations, type DnsSide } from "./dns-operations.ts";
@@ -56,6 +58,7 @@ async function measureApi(
   options: MeasureOptions,
 ): Promise<Row[]> {
   if (operations.length === 0) return [];
+  for (const line of await ensureClientPrograms(thisCheckout, { long: false })) progress(line);
   await using resources = new AsyncDisposableStack();
   const peer = await startApiSide(resources, startKubernetes, scale);
   const ours = await startApiSide(resources, startTriarch, scale);
