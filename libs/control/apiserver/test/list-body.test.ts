@@ -168,6 +168,14 @@ t.test("a protobuf list of many items is compressed too", async (t) => {
   t.ok(listAt(decodeProtobuf(gunzipSync(await buffer(stream))).object, "items").length >= 120);
 });
 
+t.test("so is the response to a write", async (t) => {
+  const write = { ":method": "POST", ":path": `${path}?dryRun=All`, "content-type": "application/json" };
+  const stream = session().request({ ...head("application/json"), ...write, "accept-encoding": "gzip" });
+  stream.end(JSON.stringify(configMap("written", { a: filler, b: filler })));
+  t.match(await once(stream, "response"), [{ ":status": 201, "content-encoding": "gzip" }]);
+  t.match(JSON.parse(gunzipSync(await buffer(stream)).toString()), { metadata: { name: "written" } });
+});
+
 t.test("a client may choose its audit ID", async (t) => {
   const named = (id: string) => server.call("GET", `${path}/c000`, undefined, { "audit-id": id });
   t.equal((await named("mine-1")).headers["audit-id"], "mine-1");

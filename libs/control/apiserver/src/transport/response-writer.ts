@@ -142,5 +142,5 @@ export class ResponseWriter {
 }
 
 function shouldCompress({ incoming }: Exchange, firstPart: Uint8Array): boolean {
-  return firstPart.byteLength >= compressedBytesMin && incoming.method === "GET" && acceptsGzip(incoming.headers);
+  return firstPart.byteLength >= compressedBytesMin && incoming.method !== "HEAD" && acceptsGzip(incoming.headers);
 }
