@@ -4,6 +4,7 @@ import { flushCompileCache } from "node:module";
 import { isMainThread } from "node:worker_threads";
 import { glibcAllocator } from "./allocator.ts";
 import { CollectionSchedule, type HeapSample } from "./collection-schedule.ts";
+import { exposedGc } from "./exposed-gc.ts";
 
 const busySampleMs = 1_000;
 const idleSampleMs = 3_000;
@@ -52,8 +53,8 @@ async function collectWhenDue(): Promise<void> {
       schedule.isDue({ ...heapSizes(), atMs: performance.now(), isIdle });
     } else if (isIdle && youngBytes > smallYoungBytes) {
       // V8 learns that a thread is idle only when it collects, and filling a grown young generation takes minutes.
-      collect ??= collector();
-      collect({ type: "minor" });
+      collect ??= exposedGc();
+      collect?.({ type: "minor" });
     }
   }
 }
@@ -100,13 +101,4 @@ function heapSizes(): Omit<HeapSample, "atMs" | "isIdle"> & { readonly youngByte
     allocatedBytes: heap.total_allocated_bytes,
     youngBytes: young?.physical_space_size ?? 0,
   };
-}
-
-/** The flag is reset, because compiled code is cached for one set of flags. */
-function collector(): NodeJS.GCFunction {
-  const { setFlagsFromString } = process.getBuiltinModule("node:v8");
-  setFlagsFromString("--expose-gc");
-  const collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as NodeJS.GCFunction;
-  setFlagsFromString("--no-expose-gc");
-  return collect;
 }
