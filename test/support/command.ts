@@ -6,6 +6,8 @@ import { systemPlatform as platform } from "@triarch/platform";
 /** The environment of a test's programs, without colours and without the settings of the user's own clusters. */
 export const cleanEnv = { NO_COLOR: "1", FORCE_COLOR: "0", KUBECONFIG: "/nonexistent", TAP: "" };
 
+const crashOutputCharactersMax = 4_000;
+
 /** Runs a program to completion, whatever its exit code. Code 127 means that it could not be started. */
 export function runProgram(
   file: string,
@@ -51,6 +53,9 @@ export function startProgram(file: string, args: readonly string[], options: Com
   });
   child.once("close", (code, signal) => {
     exitCode ??= code ?? 128 + (signal === "SIGINT" ? 2 : signal === "SIGKILL" ? 9 : 15);
+    // Otherwise a test would show only the refused connections that follow a crash.
+    if (signal === "SIGSEGV" || signal === "SIGABRT" || output.trimEnd().endsWith(`Node.js ${process.version}`))
+      console.error(`Error: ${file} ${args.join(" ")} crashed:\n${output.slice(-crashOutputCharactersMax)}`);
     look();
   });
   /** Checks again on each output, and when the program exits. */
