@@ -1,7 +1,8 @@
 // The install guide's three servers, with triarch's processes on each limited to the memory that the guide states.
-// Tenants come and go for BUSY_MINUTES (30), and then the guide's drills must pass.
+// Tenants come and go for BUSY_MINUTES (30) while volumes are written, copied and saved, and then the guide's drills must pass.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
 import { MemoryLimit, needsLab, needsMemoryLimit } from "@triarch/lab";
 import { runCommand } from "@triarch/machine";
@@ -13,10 +14,12 @@ import { needs, needsKubectl } from "../support/requirements.ts";
 import { startBucket } from "./bucket.ts";
 import { HostLab } from "./host-lab.ts";
 import type { LabHost } from "./lab-host.ts";
+import { deployLedgers } from "./ledgers.ts";
 
 const mib = 2 ** 20;
 const limitMib = Number.parseInt(fromGuide("600 MiB"));
 const minutes = Number(process.env["BUSY_MINUTES"] ?? 30);
+const reportEveryMinutes = 10;
 const timeout = (minutes + 25) * 60_000;
 
 async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoint: string): Promise<void> {
@@ -31,6 +34,19 @@ async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoi
   for (const server of [s1, ...others]) await follow(server, "/etc/triarch/s3");
   await follow(s1, "recovery-key export");
   await follow(s1, "snapshot schedule");
+}
+
+/** Four claims with standbys, which are saved twelve times as often as by default. */
+async function deployVolumes(server: LabHost): Promise<void> {
+  await server.kubectl("annotate", "storageclass", "--all", "triarch.dev/backup-every=5m");
+  await deployLedgers(server, "shop");
+  await server.kubectl("-n", "shop", "rollout", "status", "statefulset/db", "--timeout=5m");
+}
+
+/** Replaces 20 MB of each database's 200, in 200 files. */
+async function writeVolumes(server: LabHost, minute: number): Promise<void> {
+  const script = `for i in $(seq 200); do head -c 100000 /dev/urandom >/data/${minute % 10}-$i; done`;
+  for (const pod of ["db-0", "db-1", "db-2"]) await server.kubectl("-n", "shop", "exec", pod, "--", "sh", "-c", script);
 }
 
 /** The long-running processes in a limit, each with its anonymous memory in MiB. */
@@ -50,7 +66,8 @@ t.test(
   { timeout, skip: withoutSeaweed || needsMemoryLimit() || (await needs(needsLab(), needsKubectl())) },
   async (t) => {
     const lab = await HostLab.of(t);
-    const add = (index: number): Promise<LabHost> => lab.addHost(`s${index}`, `192.0.2.1${index}`);
+    const add = (index: number): Promise<LabHost> =>
+      lab.addHost(`s${index}`, `192.0.2.1${index}`, { hasLoopDevices: true });
     const servers = [await add(1), await add(2), await add(3)] as const;
     const [s1] = servers;
     const limits = await Promise.all(
@@ -71,16 +88,27 @@ t.test(
 
     await install(servers, await startBucket(lab.lab));
     await healthy(s1, servers.length);
+    await deployVolumes(s1);
     const pids = await report("at the start");
     t.ok(pids.length >= 4 * servers.length, "each limit holds a supervisor, an API server, a kubelet and a guard");
 
     const program = [process.execPath, join(import.meta.dirname, "tenants-program.ts")];
     const args = [s1.machine.disk.path("admin.kubeconfig"), String(minutes)];
-    const tenants = await runCommand("env", [...lab.lab.router.enter, ...program, ...args], {
-      timeoutMs: timeout,
-      platform,
-    });
+    const startMs = performance.now();
+    const writeAndReport = async (): Promise<void> => {
+      for (let minute = 1; minute < minutes; minute++) {
+        await delay(Math.max(0, startMs + minute * 60_000 - performance.now()));
+        await writeVolumes(s1, minute);
+        if (minute % reportEveryMinutes === 0) await report(`after ${minute} minutes`);
+      }
+    };
+    const [tenants] = await Promise.all([
+      runCommand("env", [...lab.lab.router.enter, ...program, ...args], { timeoutMs: timeout, platform }),
+      writeAndReport(),
+    ]);
     t.comment(`${tenants.trim()} tenants in ${minutes} minutes`);
+    t.comment("%s", await s1.triarch("volume", "list"));
+    t.match(await s1.status(), { volumes: { claimCount: 4, restorableCount: 4 } }, "every claim has a saved copy");
     const running = await report("after the work");
     const ended = pids.filter((pid) => !running.includes(pid));
     t.same(ended, [], "no process has restarted");
