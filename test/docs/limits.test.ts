@@ -5,7 +5,7 @@ import t from "tap";
 import { constantsIn } from "./source-constants.ts";
 import { controlPlane } from "./stated-constants/control-plane.ts";
 import { guides } from "./stated-constants/guides.ts";
-import { limits } from "./stated-constants/limits.ts";
+import { limits, requestCosts } from "./stated-constants/limits.ts";
 import { nodes } from "./stated-constants/nodes.ts";
 import { operations } from "./stated-constants/operations.ts";
 import { contradictions, states, unstatedNumbers } from "./statements.ts";
@@ -33,19 +33,20 @@ t.test("a changed constant, a changed sentence and an unchecked number are found
   t.same(unstatedNumbers(page, [body]), ["4,096"]);
 });
 
-for (const [page, statements] of Object.entries({
-  "reference/limits.md": limits,
-  ...controlPlane,
-  ...guides,
-  ...nodes,
-  ...operations,
-})) {
-  t.test(`docs/${page} agrees with the source`, async (t) => {
-    t.same(contradictions(read(page), statements), []);
-  });
+const limitPages = { "reference/limits.md": limits, "internals/request-costs.md": requestCosts };
+
+// Several groups may have statements on the same page.
+for (const group of [limitPages, controlPlane, guides, nodes, operations]) {
+  for (const [page, statements] of Object.entries(group)) {
+    t.test(`docs/${page} agrees with the source`, async (t) => {
+      t.same(contradictions(read(page), statements), []);
+    });
+  }
 }
 
-t.test("every number on the page of limits is checked, except HTTP status codes", async (t) => {
-  const unchecked = unstatedNumbers(read("reference/limits.md"), limits).filter((number) => !/^4\d\d$/.test(number));
-  t.same(unchecked, []);
+t.test("every number on the pages of limits is checked, except HTTP status codes", async (t) => {
+  for (const [page, statements] of Object.entries(limitPages)) {
+    const unchecked = unstatedNumbers(read(page), statements).filter((number) => !/^4\d\d$/.test(number));
+    t.same(unchecked, [], page);
+  }
 });

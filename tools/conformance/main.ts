@@ -1,4 +1,4 @@
-// `npm run conformance`: Kubernetes' own suite against a three-server cluster. See docs/reference/conformance.md.
+// `npm run conformance`: Kubernetes' own suite against a three-server cluster. See docs/internals/conformance.md.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";

@@ -45,7 +45,6 @@ const raft = constantsOf("libs/store/raft-node/src/limits.ts");
 const bridge = constantsOf("libs/store/etcd-server/src/bridge/store-requests.ts");
 const level = constantsOf("libs/store/store-level/src/level-store.ts");
 const cohorts = constantsOf("libs/control/apiserver/src/transport/cohorts.ts");
-const bodies = constantsOf("libs/control/apiserver/src/transport/read-body.ts");
 const caches = constantsOf("libs/kube/api-storage/src/caches.ts");
 const watchCache = constantsOf("libs/kube/api-storage/src/watch-cache.ts");
 const reconciler = constantsOf("libs/ops/host/src/reconcile/reconciler.ts");
@@ -73,7 +72,6 @@ export const controlPlane: Statements = {
     states`with ${work.number("watchersPerSeat")} or more watchers | up to ${work.number("requestSeatsMax")}`,
     states`over ${ceiling.number("loopDelayMaxMs")} late`,
     states`halved, down to ${ceiling.number("ceilingSeatsMin")}`,
-    states`source address up to ${bodies.number("unidentifiedBytesMax")}`,
   ],
   "reference/controllers.md": [
     states`back off from ${daemonSets.number("backoffFirstMs")} to ${daemonSets.number("backoffMaxMs")}`,
@@ -106,12 +104,6 @@ export const controlPlane: Statements = {
     states`help it, or after ${queue.number("unschedulableMaxMs")}`,
     states`back-off from ${queue.number("initialMs")} to ${queue.number("maxMs")}`,
     states`annotation, or after ${profile.number("bindTimeoutSeconds") * secondMs}`,
-    states`until a read, ${executor.number("confirmTimeoutMs")} later`,
-    states`After a failure, or ${profile.number("deviceBindingTimeoutMs")}`,
-    states`A new pod waits ${constantsOf("apps/scheduler/src/event-handlers.ts").number("claimWaitMs")}`,
-    states`A pod gets ${constantsOf("apps/scheduler/src/scheduler.ts").number("quickDeviceSteps")} steps`,
-    states`${allocator.number("podStepsMax")} steps from then on`,
-    states`that are left, and at least ${allocator.number("nodeStepsMin")}`,
   ],
   "internals/consensus.md": [
     states`counts half after ${silence.number("delayHalfLifeMs")}`,
@@ -153,7 +145,6 @@ export const controlPlane: Statements = {
   ],
   "reference/metrics.md": [
     states`review is cached for ${delegated.number("allowedTtlMs")}`,
-    states`serves that result for ${cadvisor.number("collectionCacheMs")}`,
     states`${labelSetsMax.served} sets of served requests and ${labelSetsMax.failed}`,
   ],
   "guides/troubleshooting.md": [
@@ -168,4 +159,13 @@ export const controlPlane: Statements = {
     states`at most ${cohorts.number("cohortRequestsMax")} requests`,
     states`a body above ${cohorts.number("cohortBodyBytesMax")}`,
   ],
+  "internals/controllers.md": [
+    states`until a read, ${executor.number("confirmTimeoutMs")} later`,
+    states`After a failure, or ${profile.number("deviceBindingTimeoutMs")}`,
+    states`A new pod waits ${constantsOf("apps/scheduler/src/event-handlers.ts").number("claimWaitMs")}`,
+    states`A pod gets ${constantsOf("apps/scheduler/src/scheduler.ts").number("quickDeviceSteps")} steps`,
+    states`${allocator.number("podStepsMax")} steps from then on`,
+    states`that are left, and at least ${allocator.number("nodeStepsMin")}`,
+  ],
+  "internals/nodes.md": [states`serves that result for ${cadvisor.number("collectionCacheMs")}`],
 };

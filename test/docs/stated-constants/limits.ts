@@ -1,4 +1,4 @@
-// The constants behind docs/reference/limits.md.
+// The constants behind docs/reference/limits.md and docs/internals/request-costs.md.
 import { parsePortRange, settingDefaults } from "@triarch/apimachinery";
 import { assertDefined } from "@triarch/base";
 import { constantsOf } from "../source-constants.ts";
@@ -6,6 +6,7 @@ import { mebibyte, secondMs, states, type Statement } from "../statements.ts";
 
 const transport = constantsOf("libs/control/apiserver/src/transport/limits.ts");
 const httpServer = constantsOf("libs/control/apiserver/src/transport/http-server.ts");
+const bodies = constantsOf("libs/control/apiserver/src/transport/read-body.ts");
 const responses = constantsOf("libs/control/apiserver/src/transport/response-writer.ts");
 const tunnel = constantsOf("libs/control/apiserver/src/request/tunnel.ts");
 const fairness = constantsOf("libs/control/apiserver/src/flow-control/fairness.ts");
@@ -96,10 +97,6 @@ export const limits: readonly Statement[] = [
   states`evaluating one CEL expression | ${customRules.number("ruleCostMax")}`,
   states`without escalate or bind grants | ${escalation.number("checkedRightsMax")}`,
   states`the rules that the user holds | ${escalation.number("checkStepsMax")}`,
-  states`for every ${celCode.number("stepsPerUnit")} steps of evaluation`,
-  states`more than ${schemaBudget.number("sharedSchemaStepsMax")} steps for its schema, ${validation.number("sharedCelTokensMax")} CEL tokens`,
-  states`or ${customRules.number("sharedRuleStepsMax")} steps for one validation rule`,
-  states`pause after ${scans.number("stepsPerTurn")} lookups`,
   states`the nodes and the other pods | ${allocator.number("podStepsMax") * planner.number("placementStepsPerDeviceStep")}`,
   states`numberings of its named ports | ${targetPorts.number("resolvedPortsMax")}`,
   states`the Services of a namespace | ${shares.number("namespaceSizeMax")}`,
@@ -125,28 +122,11 @@ export const limits: readonly Statement[] = [
   states`not in the database yet | ${store.number("unflushedBytesMax")}`,
   states`Response time | ${store.number("requestTimeoutMs")}`,
   states`Quota, by default | ${store.number("quotaBytesDefault")}`,
-  states`which a follower may lag | ${raft.number("catchUpEntries")}`,
-  states`Size of those entries | ${raft.number("catchUpBytesMax")}`,
   states`Servers of a local cluster | ${local.number("serversMax")}`,
   states`Agents of a local cluster | ${local.number("agentsMax")}`,
   states`a component to stop gracefully | ${child.number("stopTimeoutMs")}`,
   states`component to respond on /livez | ${hangs.number("silenceFirstMs")}`,
-  states`one value takes ${schemaValues.number("stepsPerValue")} steps`,
-  states`YAML bodies over ${yamlThread.number("inlineYamlBytesMax")}`,
-  states`or with more than ${yamlThread.number("inlineYamlSeparatorsMax")} separators`,
   states`no more than ${ring.number("eventsMax")} events of its resource, of at most ${ring.number("bytesMax")} together`,
-  states`the events of the last ${ring.number("freshMs")}`,
-  states`or in ${ring.number("freshBytesMin")} if that is more`,
-  states`Of older events it keeps ${ring.number("staleBytesMax")}`,
-  states`from the store stay for ${ring.number("holdMs")}`,
-  states`Objects with ${largeDocuments.number("largeValuesMin")} values`,
-  states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
-  states`for a new pod at ${largeWrites.number("largePodValuesMin")}`,
-  states`Endpoints and EndpointSlices, it starts at ${largeWrites.number("largeAddressValuesMin")}`,
-  states`values or ${largeWrites.number("largeIpv6AddressesMin")} IPv6 addresses`,
-  states`Services and NetworkPolicies at ${largeWrites.number("largeRangeValuesMin")}`,
-  states`converts stored protobuf of ${storedObject.number("convertedAheadBytesMin")} or more`,
-  states`holds that thread for more than ${workCatalogue.number("stallMsMax")} of CPU`,
   states`API | ${transport.number("connectionsMax")}, or ${transport.number("descriptorShare")}`,
   states`that is less | ${transport.number("handshakeTimeoutMs")}`,
   states`and ${transport.number("requestReadTimeoutMs")} each for a request's headers`,
@@ -163,14 +143,10 @@ export const limits: readonly Statement[] = [
   states`metrics | ${metrics.number("connectionsMax")} | ${metrics.number("receiveTimeoutMs")}`,
   states`DNS over TCP | ${dns.number("connectionsMax")} | ${dns.number("exchangeTimeoutDefaultMs")}`,
   states`after ${transport.number("idleTimeoutMs")} on the API port, and after ${etcdPort.number("idleTimeoutMs")}`,
-  states`An HTTP/2 connection that has carried more than ${deadlines.number("surelyDeliveredBytes")}`,
-  states`received it all, for at most ${streamEnds.number("endedSilenceMs")}`,
   states`is closed after ${streamEnds.number("endedSilenceMs")} of silence`,
   states`An open stream is closed after ${tunnel.number("tunnelIdleMs")}`,
   states`stays unread for ${transport.number("responseStallTimeoutMs")}`,
   states`stays unread for ${etcdPort.number("responseStallTimeoutMs")}`,
-  states`take ${etcdPort.number("partialBytesMax")} on the etcd port, and ${raft.number("partialBytesMax")}`,
-  states`at most ${metrics.number("reviewsInFlightMax")} token or access reviews`,
   states`on a new host | ${hostSpec.number("podPidsMax")}`,
   states`token that you name | ${userFile.number("userFileBytesMax")}`,
   states`a file for triarch config set | ${sharedFiles.number("sharedFileBytesMax")}`,
@@ -179,6 +155,35 @@ export const limits: readonly Statement[] = [
   states`Node ports | ${nodePorts.first}-${nodePorts.last}`,
   states`restarted after ${child.number("backoffFirstMs")}`,
   states`delay doubles up to ${child.number("backoffMaxMs")}`,
-  states`threads of up to ${jobThread.number("maxOldGenerationSizeMb") * mebibyte}`,
   states`a second for each ${readers.number("bytesPerMsMin") * secondMs}`,
+];
+
+export const requestCosts: readonly Statement[] = [
+  states`for every ${celCode.number("stepsPerUnit")} steps of evaluation`,
+  states`more than ${schemaBudget.number("sharedSchemaStepsMax")} steps for its schema, ${validation.number("sharedCelTokensMax")} CEL tokens`,
+  states`or ${customRules.number("sharedRuleStepsMax")} steps for one validation rule`,
+  states`pause after ${scans.number("stepsPerTurn")} lookups`,
+  states`which a follower may lag | ${raft.number("catchUpEntries")}`,
+  states`Size of those entries | ${raft.number("catchUpBytesMax")}`,
+  states`one value takes ${schemaValues.number("stepsPerValue")} steps`,
+  states`YAML bodies over ${yamlThread.number("inlineYamlBytesMax")}`,
+  states`or with more than ${yamlThread.number("inlineYamlSeparatorsMax")} separators`,
+  states`the events of the last ${ring.number("freshMs")}`,
+  states`or in ${ring.number("freshBytesMin")} if that is more`,
+  states`Of older events it keeps ${ring.number("staleBytesMax")}`,
+  states`from the store stay for ${ring.number("holdMs")}`,
+  states`Objects with ${largeDocuments.number("largeValuesMin")} values`,
+  states`that starts at ${largeDocuments.number("largeYamlValuesMin")} values`,
+  states`for a new pod at ${largeWrites.number("largePodValuesMin")}`,
+  states`Endpoints and EndpointSlices, it starts at ${largeWrites.number("largeAddressValuesMin")}`,
+  states`values or ${largeWrites.number("largeIpv6AddressesMin")} IPv6 addresses`,
+  states`Services and NetworkPolicies at ${largeWrites.number("largeRangeValuesMin")}`,
+  states`converts stored protobuf of ${storedObject.number("convertedAheadBytesMin")} or more`,
+  states`holds that thread for more than ${workCatalogue.number("stallMsMax")} of CPU`,
+  states`An HTTP/2 connection that has carried more than ${deadlines.number("surelyDeliveredBytes")}`,
+  states`received it all, for at most ${streamEnds.number("endedSilenceMs")}`,
+  states`take ${etcdPort.number("partialBytesMax")} on the etcd port, and ${raft.number("partialBytesMax")}`,
+  states`at most ${metrics.number("reviewsInFlightMax")} token or access reviews`,
+  states`threads of up to ${jobThread.number("maxOldGenerationSizeMb") * mebibyte}`,
+  states`source address up to ${bodies.number("unidentifiedBytesMax")}`,
 ];

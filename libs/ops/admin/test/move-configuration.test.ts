@@ -270,6 +270,6 @@ t.test("any flags of k3s give settings that the parser accepts, and no secret", 
 });
 
 t.test("the manual holds the table of k3s's flags", async (t) => {
-  const page = readFileSync(new URL("../../../../docs/reference/k3s-flags.md", import.meta.url), "utf8");
-  t.ok(page.includes(k3sFlagsReference()), "run node tools/reference/k3s-flags.ts");
+  const page = readFileSync(new URL("../../../../docs/guides/coming-from-k3s.md", import.meta.url), "utf8");
+  t.ok(page.includes(k3sFlagsReference().replace(/^##/gm, "###")), "run node tools/reference/k3s-flags.ts");
 });

@@ -1,4 +1,4 @@
-// Every flag of k3s, and what becomes of it. docs/reference/k3s-flags.md is generated from this table.
+// Every flag of k3s, and what becomes of it. The tables in docs/guides/coming-from-k3s.md are generated from it.
 import { flagsByName, type SettingName } from "@triarch/plans";
 import { componentOutcomes, metricsAdvice, type Program, valuesOf } from "./component-flags.ts";
 import { isOff, type K3sFlags } from "./k3s-config.ts";

@@ -1,4 +1,4 @@
-// The tables of docs/reference/k3s-flags.md.
+// The tables of k3s's flags in docs/guides/coming-from-k3s.md.
 import { type K3sFlag, k3sFlagTable } from "./k3s-flags.ts";
 
 export function k3sFlagsReference(): string {

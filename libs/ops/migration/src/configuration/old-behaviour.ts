@@ -139,7 +139,7 @@ const oldBehaviours: readonly OldBehaviour[] = [
     texts: [
       "`config.yaml`, its drop-ins and `registries.yaml`",
       "three ConfigMaps, and the API server's manifest",
-      "[translated](move-check.md#configuration)",
+      "[translated](#configuration)",
     ],
   },
   {
