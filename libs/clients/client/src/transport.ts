@@ -111,6 +111,8 @@ export class Transport {
       body: request.upload ?? request.body ?? null,
       headersTimeout: 0,
       bodyTimeout: 0,
+      // undici would close the connection after a DELETE with a body, so each deletion would cost a handshake.
+      ...(request.method === "DELETE" && { reset: false }),
       ...(tlsServerName !== undefined && { servername: tlsServerName }),
     });
     return exchange;

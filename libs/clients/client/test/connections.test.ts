@@ -60,7 +60,7 @@ function echoServer(t: Test, name = "first"): Promise<string> {
   const tls = { cert: serving.certificatePem, key: serving.keyPem, requestCert: true, rejectUnauthorized: false };
   const server = createServer(tls, ({ url, headers, socket }, response) => {
     const subject = (socket as TLSSocket).getPeerX509Certificate()?.subject;
-    json(response, url === "/unauthorized" ? 401 : 200, { name, url, subject, ...headers });
+    json(response, url === "/unauthorized" ? 401 : 200, { name, url, subject, port: socket.remotePort, ...headers });
   });
   return listen(t, server);
 }
@@ -158,4 +158,21 @@ t.test("an edited server overrides the list of servers", async (t) => {
   const text = renderKubeconfig({ cluster: "a", user: "a" }, "https://127.0.0.1:1", access);
   const edited = text.replace("server: https://127.0.0.1:1", "server: https://127.0.0.1:3");
   t.same((await parseKubeconfig(edited, "f", { platform })).servers, ["https://127.0.0.1:3"]);
+});
+
+t.test("deletions with options share a connection", async (t) => {
+  const file = write("kubeconfig", kubeconfig({ server: `https://${await echoServer(t)}` }));
+  const client = await kubeClientFromFile(
+    file,
+    { clock: systemClock, rng: seededRng(1), userAgent: "test" },
+    { platform },
+  );
+  t.teardown(() => client.close());
+  const ports = new Set<unknown>();
+  for (let count = 0; count < 10; count++) {
+    const { body } = await client.raw({ method: "DELETE", path: "/api", body: '{"preconditions":{}}' });
+    ports.add((JSON.parse(Buffer.from(body).toString()) as { port: number }).port);
+  }
+  // The pool may open a second one before it has marked the first as free.
+  t.ok(ports.size <= 2, `${ports.size} connections`);
 });

@@ -36,6 +36,7 @@ export async function forward(
     method,
     headers: { ...withoutIdentity(requestHeaders(request.headers)), ...identity },
     body: body.byteLength === 0 ? null : body,
+    ...(method === "DELETE" && { reset: false }), // or undici closes the connection after its body
     signal: request.signal(),
   }).catch((error: unknown) => {
     throw new StatusError(serviceUnavailable(`error trying to reach service: ${connectionFailureText(error)}`), {
