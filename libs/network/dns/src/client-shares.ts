@@ -31,7 +31,10 @@ export class ClientShares {
 /** A lookup sends two queries at once. */
 const assuredPlaces = 4;
 
-/** Lets one query of each client run in a turn of the event loop. The callers bound how many wait. */
+/** A turn of the event loop costs a system call, which is a large part of a query. */
+const queriesPerTurn = 4;
+
+/** Lets a few queries of each client run in a turn of the event loop. The callers bound how many wait. */
 export class ClientTurns {
   readonly #waiting = new Map<string, (() => void)[]>();
 
@@ -43,9 +46,11 @@ export class ClientTurns {
   }
 
   #round(): void {
-    for (const [client, queue] of this.#waiting) {
-      queue.shift()?.();
-      if (queue.length === 0) this.#waiting.delete(client);
+    for (let count = 0; count < queriesPerTurn; count++) {
+      for (const [client, queue] of this.#waiting) {
+        queue.shift()?.();
+        if (queue.length === 0) this.#waiting.delete(client);
+      }
     }
     if (this.#waiting.size > 0) setImmediate(() => this.#round());
   }

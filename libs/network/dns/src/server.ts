@@ -53,7 +53,9 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
     pipeline(tcpResponses(socket, deadline, turns, options), socket).catch(() => socket.destroy());
   });
   limitConnections(tcp, connectionsMax);
-  const udp = createSocket(isIPv6(options.host) ? "udp6" : "udp4");
+  const family = isIPv6(options.host) ? 6 : 4;
+  // Every destination is an address. Node's own lookup would defer each response by a tick.
+  const udp = createSocket({ type: `udp${family}`, lookup: (address, _, done) => done(null, address, family) });
   const datagrams = new ClientShares(datagramsInFlightMax);
   let closed = false;
   udp.on("message", (bytes, client) => {

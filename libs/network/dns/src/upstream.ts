@@ -1,14 +1,11 @@
 // One exchange with an upstream name server, and the list of those servers in resolv.conf.
 import { randomInt } from "node:crypto";
-import { createSocket } from "node:dgram";
 import { connect, isIP } from "node:net";
 import packet, { type DecodedPacket, type Question } from "dns-packet";
 import { decodeMessage, ednsRecord, frame, readFrames, type Resolution } from "./message.ts";
+import { sendDatagram, type NameServer } from "./upstream-sockets.ts";
 
-export interface NameServer {
-  readonly host: string;
-  readonly port: number;
-}
+export type { NameServer };
 
 /** The `nameserver` entries of a resolv.conf file. */
 export function parseNameServers(text: string): NameServer[] {
@@ -35,37 +32,12 @@ export async function exchange(server: NameServer, question: Question, timeoutMs
     const echoed = message?.type === "response" && message.id === id ? message.questions?.[0] : undefined;
     return echoed?.type === question.type && echoed.name.toLowerCase() === question.name ? message : undefined;
   };
-  let response = await overUdp(server, query, read, timeoutMs);
+  let response = await sendDatagram(server, query, read, timeoutMs);
   if (response.flag_tc) {
     const leftMs = Math.max(0, Math.ceil(startedMs + timeoutMs - performance.now()));
     response = await overTcp(server, query, read, AbortSignal.timeout(leftMs));
   }
   return { rcode: (response.flags ?? 0) & 0xf, answers: response.answers, authorities: response.authorities };
-}
-
-/** Nearly every forwarded query ends here, and a signal and an iterator of events would cost more than its socket. */
-async function overUdp(
-  server: NameServer,
-  query: Buffer,
-  read: ReadResponse,
-  timeoutMs: number,
-): Promise<DecodedPacket> {
-  const { promise, resolve, reject } = Promise.withResolvers<DecodedPacket>();
-  const socket = createSocket(isIP(server.host) === 6 ? "udp6" : "udp4");
-  const timer = setTimeout(() => reject(new Error("the name server has not responded")), timeoutMs);
-  socket.on("error", reject);
-  socket.on("connect", () => socket.send(query));
-  socket.on("message", (bytes) => {
-    const response = read(bytes);
-    if (response !== undefined) resolve(response);
-  });
-  try {
-    socket.connect(server.port, server.host);
-    return await promise;
-  } finally {
-    clearTimeout(timer);
-    socket.close();
-  }
 }
 
 async function overTcp(
