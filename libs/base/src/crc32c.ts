@@ -23,24 +23,26 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
 }
 
 function inSteps(words: DataView, end: number, before: number): number {
+  // A bundler turns the constant into a variable, which V8 would load for each byte.
+  const entries = table;
   let crc = before | 0;
   for (let i = 0; i < end; i += stepBytes) {
     // Only the last term depends on the previous step.
     crc =
-      ofWord(words.getInt32(i + 12, true), 0) ^
-      ofWord(words.getInt32(i + 8, true), 4 * 256) ^
-      ofWord(words.getInt32(i + 4, true), 8 * 256) ^
-      ofWord(words.getInt32(i, true) ^ crc, 12 * 256);
+      ofWord(entries, words.getInt32(i + 12, true), 0) ^
+      ofWord(entries, words.getInt32(i + 8, true), 4 * 256) ^
+      ofWord(entries, words.getInt32(i + 4, true), 8 * 256) ^
+      ofWord(entries, words.getInt32(i, true) ^ crc, 12 * 256);
   }
   return crc;
 }
 
 /** @param at the offset of the table for the word's last byte */
-const ofWord = (word: number, at: number): number =>
-  table[at + 768 + (word & 0xff)]! ^
-  table[at + 512 + ((word >>> 8) & 0xff)]! ^
-  table[at + 256 + ((word >>> 16) & 0xff)]! ^
-  table[at + (word >>> 24)]!;
+const ofWord = (entries: Int32Array, word: number, at: number): number =>
+  entries[at + 768 + (word & 0xff)]! ^
+  entries[at + 512 + ((word >>> 8) & 0xff)]! ^
+  entries[at + 256 + ((word >>> 16) & 0xff)]! ^
+  entries[at + (word >>> 24)]!;
 
 function buildTable(): Int32Array {
   const built = new Int32Array(stepBytes * 256);

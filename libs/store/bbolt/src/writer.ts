@@ -99,43 +99,62 @@ async function* emit(
   end: { readonly rootPage: number; readonly rootLeaf: readonly Row[]; readonly pages: number },
   sha256: Sha256,
 ): AsyncGenerator<Uint8Array> {
-  let pending: Uint8Array[] = [];
-  let pendingBytes = 0;
-  let page = 0;
-  const flush = (): Uint8Array => {
-    const chunk = new Uint8Array(pendingBytes);
-    let offset = 0;
-    for (const part of pending) {
-      chunk.set(part, offset);
-      offset += part.length;
-    }
-    pending = [];
-    pendingBytes = 0;
-    sha256.update(chunk);
-    return chunk;
-  };
-  const add = (bytes: Uint8Array): boolean => {
-    page += bytes.length / defaultPageSize;
-    pending.push(bytes);
-    pendingBytes += bytes.length;
-    return pendingBytes >= chunkBytes;
-  };
-
-  add(metaPage(0, end, 1n));
-  add(metaPage(1, end, 0n));
+  const out = new PageWriter(sha256);
+  writeMeta(out.next(defaultPageSize), end, 1n);
+  writeMeta(out.next(defaultPageSize), end, 0n);
   for (const plan of plans) {
-    assert(plan.rootPage === 0 || page === plan.firstLeafPage, "the second pass saw other rows than the first");
+    assert(plan.rootPage === 0 || out.nextId === plan.firstLeafPage, "the second pass saw other rows than the first");
     for await (const leaf of packLeaves(plan.source)) {
-      if (add(leafPage(page, leaf.rows, leaf.bytes, 0))) yield flush();
+      if (!out.fits(leaf.bytes)) yield out.flush();
+      writeLeaf(out.next(leaf.bytes), leaf.rows, 0);
     }
-    for (const level of plan.levels) {
-      for (const group of packBranches(level)) if (add(branchPage(page, group.children, group.bytes))) yield flush();
+    for (const group of plan.levels.values().flatMap(packBranches)) {
+      if (!out.fits(group.bytes)) yield out.flush();
+      writeBranch(out.next(group.bytes), group.children);
     }
   }
-  assert(page === end.rootPage, "the second pass saw other rows than the first");
-  add(leafPage(page, end.rootLeaf, leafBytes(end.rootLeaf), bucketLeafFlag));
-  yield flush();
+  assert(out.nextId === end.rootPage, "the second pass saw other rows than the first");
+  yield out.flush();
+  writeLeaf(out.next(leafBytes(end.rootLeaf)), end.rootLeaf, bucketLeafFlag);
+  yield out.flush();
   yield new Uint8Array(sha256.digest());
+}
+
+/** A page with its overflow pages, all zero. */
+interface Page {
+  readonly id: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Hands out consecutive pages within the chunk that will be sent, so that no page is copied. */
+class PageWriter {
+  readonly #sha256: Sha256;
+  #chunk = new Uint8Array(0);
+  #usedBytes = 0;
+  nextId = 0;
+
+  constructor(sha256: Sha256) {
+    this.#sha256 = sha256;
+  }
+
+  fits(contentBytes: number): boolean {
+    return this.#usedBytes === 0 || this.#usedBytes + contentBytes <= this.#chunk.length;
+  }
+
+  next(contentBytes: number): Page {
+    const [id, start, sizeBytes] = [this.nextId, this.#usedBytes, pagesOf(contentBytes) * defaultPageSize];
+    if (start === 0) this.#chunk = new Uint8Array(Math.max(chunkBytes, sizeBytes));
+    this.#usedBytes += sizeBytes;
+    this.nextId += sizeBytes / defaultPageSize;
+    return { id, bytes: this.#chunk.subarray(start, this.#usedBytes) };
+  }
+
+  flush(): Uint8Array {
+    const chunk = this.#chunk.subarray(0, this.#usedBytes);
+    this.#usedBytes = 0;
+    this.#sha256.update(chunk);
+    return chunk;
+  }
 }
 
 /** Packs a bucket's rows into leaves of one page each. A larger row gets its own leaf, with overflow pages. */
@@ -188,15 +207,8 @@ function* packBranches(
   if (group.length > 0) yield { children: group, bytes };
 }
 
-function leafPage(id: number, rows: readonly Row[], bytes: number, elementFlags: number): Uint8Array {
-  const pages = pagesOf(bytes);
-  const page = new Uint8Array(pages * defaultPageSize);
-  writePageHeader(page, { id, flags: pageFlags.leaf, count: rows.length, overflow: pages - 1 });
-  writeLeafElements(page, rows, elementFlags);
-  return page;
-}
-
-function writeLeafElements(page: Uint8Array, rows: readonly Row[], elementFlags: number): void {
+function writeLeaf({ id, bytes: page }: Page, rows: readonly Row[], elementFlags: number): void {
+  writePageHeader(page, { id, flags: pageFlags.leaf, count: rows.length, overflow: pagesOf(page.length) - 1 });
   const at = view(page);
   let data = pageHeaderBytes + rows.length * elementBytes;
   rows.forEach(([key, value], i) => {
@@ -211,10 +223,8 @@ function writeLeafElements(page: Uint8Array, rows: readonly Row[], elementFlags:
   });
 }
 
-function branchPage(id: number, children: readonly PageSlot[], bytes: number): Uint8Array {
-  const pages = pagesOf(bytes);
-  const page = new Uint8Array(pages * defaultPageSize);
-  writePageHeader(page, { id, flags: pageFlags.branch, count: children.length, overflow: pages - 1 });
+function writeBranch({ id, bytes: page }: Page, children: readonly PageSlot[]): void {
+  writePageHeader(page, { id, flags: pageFlags.branch, count: children.length, overflow: pagesOf(page.length) - 1 });
   const at = view(page);
   let data = pageHeaderBytes + children.length * elementBytes;
   children.forEach((child, i) => {
@@ -225,7 +235,6 @@ function branchPage(id: number, children: readonly PageSlot[], bytes: number): U
     page.set(child.firstKey, data);
     data += child.firstKey.length;
   });
-  return page;
 }
 
 /** The root leaf maps bucket names to their root pages. An empty bucket is an inline leaf without rows. */
@@ -244,12 +253,11 @@ function leafBytes(rows: readonly Row[]): number {
   return rows.reduce((sum, [key, value]) => sum + elementBytes + key.length + value.length, pageHeaderBytes);
 }
 
-function metaPage(
-  id: 0 | 1,
+function writeMeta(
+  { id, bytes: page }: Page,
   end: { readonly rootPage: number; readonly pages: number },
   transactionId: bigint,
-): Uint8Array {
-  const page = new Uint8Array(defaultPageSize);
+): void {
   writePageHeader(page, { id, flags: pageFlags.meta, count: 0, overflow: 0 });
   const meta = page.subarray(pageHeaderBytes, pageHeaderBytes + metaBytes);
   const at = view(meta);
@@ -261,7 +269,6 @@ function metaPage(
   at.setBigUint64(40, BigInt(end.pages), true);
   at.setBigUint64(48, transactionId, true);
   at.setBigUint64(56, metaChecksum(meta), true);
-  return page;
 }
 
 function pagesOf(bytes: number): number {

@@ -25,3 +25,19 @@ t.test("a slice is followed by a rest as long, and the rests of several pieces o
   await clock.pass(1);
   t.same(over.at(-1), "one again");
 });
+
+t.test("a task that a client waits for rests only while writes arrive", async (t) => {
+  const clock = new FakeClock();
+  let writes = 0;
+  const pause = new BackgroundWork({ clock, timers: clock }).begin(() => writes);
+  clock.stall(4);
+  await t.resolves(pause(), "no time passes");
+  clock.stall(4);
+  writes += 1;
+  let isOver = false;
+  void pause().then(() => (isOver = true));
+  await clock.pass(3);
+  t.notOk(isOver);
+  await clock.pass(1);
+  t.ok(isOver);
+});

@@ -230,10 +230,11 @@ export class LevelStore {
 
   #get(key: Uint8Array, snapshot: Snapshot | undefined): Uint8Array | undefined {
     try {
-      const stored = this.#database.getSync<Uint8Array, Uint8Array>(
-        key,
-        snapshot === undefined ? views : { ...views, snapshot },
-      );
+      // Without options, it takes its fast path, with the encodings that the database was opened with.
+      const stored =
+        snapshot === undefined
+          ? this.#database.getSync(key)
+          : this.#database.getSync<Uint8Array, Uint8Array>(key, { ...views, snapshot });
       return stored === undefined ? undefined : checkedValue(key, stored, this.directory);
     } catch (error) {
       throw this.#failed(error);

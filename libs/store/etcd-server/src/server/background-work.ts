@@ -5,6 +5,7 @@
  */
 import type { Clock, Timers } from "@triarch/base";
 import type { Pause } from "@triarch/mvcc";
+import { pause } from "./pause.ts";
 
 /** Caps the duration charged for one slice, because a task may have spent the time waiting for its client. */
 const sliceMsMax = 50;
@@ -20,20 +21,26 @@ export class BackgroundWork {
     this.#timers = options.timers;
   }
 
-  /** Starts the first slice of a task. @returns the function to await between its slices */
-  begin(): Pause {
+  /**
+   * Starts the first slice of a task.
+   * @param writeCount for a task that a client waits for. It rests only after a slice during which this has changed
+   * @returns the function to await between its slices
+   */
+  begin(writeCount?: () => number): Pause {
     let begunMs = this.#clock.monotonicMs();
+    let seenWrites = writeCount?.();
     return async () => {
-      const nowMs = this.#clock.monotonicMs();
-      this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs) + Math.min(nowMs - begunMs, sliceMsMax);
-      await this.#rest(this.#pausedUntilMs - nowMs);
-      begunMs = this.#clock.monotonicMs();
+      const writes = writeCount?.();
+      await (writes !== undefined && writes === seenWrites ? pause() : this.#restAfter(begunMs));
+      [begunMs, seenWrites] = [this.#clock.monotonicMs(), writes];
     };
   }
 
-  #rest(restMs: number): Promise<void> {
+  #restAfter(begunMs: number): Promise<void> {
+    const nowMs = this.#clock.monotonicMs();
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs) + Math.min(nowMs - begunMs, sliceMsMax);
     return new Promise((resolve) => {
-      this.#timers.after(restMs, resolve);
+      this.#timers.after(this.#pausedUntilMs - nowMs, resolve);
     });
   }
 }

@@ -157,7 +157,7 @@ export class Maintenance {
     return snapshotFile(this.#database.level.snapshot(), {
       revision,
       confState,
-      pause: this.#database.background.begin(),
+      pause: this.#database.background.begin(() => this.#consensus.status().appliedIndex),
     });
   }
 
