@@ -59,7 +59,7 @@ export { namespaceFinalize } from "./kinds/namespaces.ts";
 export { certificateApproval } from "./kinds/certificates.ts";
 export { stubRequestOf } from "./kinds/pod-certificates.ts";
 export { cleanupFinalizer } from "./kinds/custom-resource-definitions.ts";
-export { acceptNames, danglingCondition, hasCondition, setCondition } from "./kinds/own-status.ts";
+export { acceptNames, danglingCondition, hasCondition, mayAffectNames, setCondition } from "./kinds/own-status.ts";
 export type { Condition as StatusCondition } from "./kinds/own-status.ts";
 export {
   localAvailable,

@@ -6,6 +6,7 @@ import {
   danglingCondition,
   findKind,
   hasCondition,
+  mayAffectNames,
   setCondition,
   unreachableCondition,
 } from "@triarch/api";
@@ -172,4 +173,14 @@ t.test("an APIService without a service is available from the start", async (t) 
   };
   t.strictSame(statusOf({}), { conditions: [condition] });
   t.strictSame(statusOf({ service: { namespace: "n", name: "s" } }), {});
+});
+
+t.test("a CRD is looked at again only for another that has, or may free, one of its names", async (t) => {
+  const alone = (name: string, kind: string) => acceptNames(definition(name, { plural: name, kind }), [], nowMs);
+  const [first, unrelated, rival] = [alone("as", "A"), alone("bs", "B"), alone("cs", "A")];
+  t.notOk(mayAffectNames(first, unrelated));
+  t.notOk(mayAffectNames(first, first));
+  t.ok(mayAffectNames(first, rival), "two servers have granted one name at once");
+  const waiting = acceptNames(definition("ds", { plural: "ds", kind: "A" }), [first], nowMs);
+  t.ok(mayAffectNames(waiting, alone("as", "Renamed")));
 });

@@ -8,6 +8,7 @@ import {
   cleanupFinalizer,
   danglingCondition,
   hasCondition,
+  mayAffectNames,
   type ResourceInfo,
   type StatusCondition,
   storedCustomResource,
@@ -68,10 +69,6 @@ export function startStatusControllers({ registry, logger, serviceCidr, discover
   return { close: async () => void (await Promise.all(controllers.map((controller) => controller.close()))) };
 }
 
-function groupOf(object: JsonObject): string {
-  return textAt(objectAt(object, "spec"), "group");
-}
-
 function definitionController(registry: Registry, logger: Logger): ObjectController {
   const { store } = registry;
   const resource = resourceOf("apiextensions.k8s.io", "v1", "customresourcedefinitions");
@@ -81,7 +78,7 @@ function definitionController(registry: Registry, logger: Logger): ObjectControl
     logger,
     metrics: registry.metrics,
     // A definition that is deleted or renamed may free names for another one.
-    causes: [{ resource, concerns: (object, other) => groupOf(object) === groupOf(other.object()) }],
+    causes: [{ resource, concerns: (object, other) => mayAffectNames(object, other.object()) }],
     reconcile: async (definition) => {
       const meta = objectAt(definition, "metadata") ?? {};
       if (textAt(meta, "deletionTimestamp") !== "") return finishDefinition(registry, resource, definition);

@@ -26,6 +26,7 @@ export interface Condition {
 }
 
 const singleNames = ["plural", "singular", "kind", "listKind"];
+const namesAccepted = accept("NamesAccepted", "NoConflicts", "no conflicts found");
 
 /**
  * Returns the definition with its accepted names and conditions. A name is accepted if no other definition of the group
@@ -49,7 +50,7 @@ export function acceptNames(definition: JsonObject, others: readonly JsonObject[
   }
   status["acceptedNames"] = result;
   const problem = conflicts[0];
-  setCondition(next, problem ?? accept("NamesAccepted", "NoConflicts", "no conflicts found"), nowMs);
+  setCondition(next, problem ?? namesAccepted, nowMs);
   if (!isEstablished(definition)) {
     const notEstablished = { type: "Established", status: "False", reason: "NotAccepted" } as const;
     setCondition(
@@ -62,6 +63,15 @@ export function acceptNames(definition: JsonObject, others: readonly JsonObject[
   }
   if (protectedGroup.test(groupOf(definition))) setCondition(next, approvalCondition(definition), nowMs);
   return next;
+}
+
+/** Whether a change or the deletion of `other` can change the result of `acceptNames` for `definition`. */
+export function mayAffectNames(definition: JsonObject, other: JsonObject): boolean {
+  if (groupOf(definition) !== groupOf(other)) return false;
+  if (!hasCondition(definition, namesAccepted)) return true;
+  const taken = namesTaken(definition, [other]);
+  const names = objectAt(objectAt(definition, "spec") ?? {}, "names") ?? {};
+  return Object.entries(names).some(([field, value]) => conflict(field, value ?? null, taken) !== undefined);
 }
 
 function approvalCondition(definition: JsonObject): Condition {
