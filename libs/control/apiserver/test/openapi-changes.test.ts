@@ -63,6 +63,16 @@ t.test("what a change rebuilds", async (t) => {
   t.notMatch(openApiV2Document(carts).text, "Aitems", "a deleted definition leaves");
 });
 
+t.test("the index names a custom document's hash, which follows its spec and not its generation", async (t) => {
+  const hashes = [objectOf({}), objectOf({ price: { type: "integer" } })].map((schema) => {
+    const added = served("crates", schema, { generation: 2 });
+    const { hash } = openApiDocument("apis/example.com/v1", added) ?? {};
+    t.match(openApiIndex(added), { paths: { "apis/example.com/v1": { serverRelativeURL: `?hash=${hash}` } } });
+    return hash;
+  });
+  t.not(hashes[0], hashes[1]);
+});
+
 t.test("v3 has no empty collection that Go would omit", async (t) => {
   const added = served("boxes", { ...objectOf({ spec: objectOf({}) }), required: [] }, { generation: 1 });
   for (const path of Object.keys(openApiIndex(added)["paths"] as JsonObject)) {

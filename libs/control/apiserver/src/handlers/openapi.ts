@@ -42,12 +42,17 @@ export async function openApiResponse(
   if (path === "/openapi/v3") {
     const remote = await remoteApis.versions();
     return jsonResponse(
-      await buildQueuesOf(platform).v3(() => build(platform, openApiIndexInStages(added, remote, request.release))),
+      await buildQueuesOf(platform).v3(() =>
+        build(platform, openApiIndexInStages(added, remote, request.release, platform.version)),
+      ),
     );
   }
   if (!path.startsWith(openApiPrefix)) return undefined;
   const document = await buildQueuesOf(platform).v3(() =>
-    build(platform, openApiDocumentInStages(path.slice(openApiPrefix.length), added, request.release)),
+    build(
+      platform,
+      openApiDocumentInStages(path.slice(openApiPrefix.length), added, request.release, platform.version),
+    ),
   );
   if (document === undefined) return undefined;
   const { hash, jsonParts } = document;

@@ -1,5 +1,5 @@
 // OpenAPI v3 is an index and one document for each group version; OpenAPI v2 is one document, as JSON and as protobuf.
-// A document is a list of cached entries (entry-cache.ts). The index carries hashes, so it needs every v3 document.
+// A document is a list of cached entries (entry-cache.ts). The index carries hashes, so it needs every built-in v3 document.
 import { concatBytes, utf8, utf8Text } from "@triarch/base";
 import { exactJson, type JsonObject, kubernetesVersion } from "@triarch/apimachinery";
 import { finish, type Stages } from "../stages.ts";
@@ -7,6 +7,7 @@ import { previousKubernetesVersion, resourcesOf, type ServedRelease } from "../s
 import { contentHash } from "../schema/content-hash.ts";
 import type { ResourceInfo } from "../schema/resource-info.ts";
 import type { RemoteVersion } from "../discovery/remote-versions.ts";
+import { customDocumentHash } from "./custom-hashes.ts";
 import { documentPath, type Entry } from "./entries.ts";
 import { type Entries, EntryCache, type FragmentKey, fragmentKey } from "./entry-cache.ts";
 import { documentMessageParts } from "./v2-protobuf.ts";
@@ -73,18 +74,23 @@ export function openApiIndex(added: Added = [], remote: readonly RemoteVersion[]
   return finish(openApiIndexInStages(added, remote));
 }
 
-/** `openApiIndex` in short stages. */
+/** `openApiIndex` in short stages. @param programVersion changes the hashes of custom groups */
 export function* openApiIndexInStages(
   added: Added,
   remote: readonly RemoteVersion[],
   release: ServedRelease = "current",
+  programVersion = "",
 ): Stages<JsonObject> {
   const catalog = catalogOf(release);
   const { builtInByPath } = catalog;
   const paths: Record<string, JsonObject> = {};
   evictV3(catalog, added);
   for (const [path, served] of [...builtInByPath, ...Map.groupBy(added, documentPath)]) {
-    const { hash } = yield* v3Document(catalog, path, builtInByPath.get(path) ?? served);
+    const builtIn = builtInByPath.get(path);
+    const hash =
+      builtIn === undefined
+        ? yield* customDocumentHash(catalog.info.version + programVersion, served)
+        : (yield* v3Document(catalog, path, builtIn)).hash;
     paths[path] = { serverRelativeURL: `/openapi/v3/${path}?hash=${hash}` };
     yield;
   }
@@ -107,20 +113,26 @@ export function* openApiDocumentInStages(
   path: string,
   added: Added,
   release: ServedRelease = "current",
+  programVersion = "",
 ): Stages<OpenApiDocument | undefined> {
   const catalog = catalogOf(release);
-  const { builtInByPath } = catalog;
-  const served = builtInByPath.get(path) ?? added.filter((resource) => documentPath(resource) === path);
-  if (!builtInByPath.has(path)) evictV3(catalog, added);
-  return served.length === 0 ? undefined : yield* v3Document(catalog, path, served);
+  const builtIn = catalog.builtInByPath.get(path);
+  if (builtIn !== undefined) return yield* v3Document(catalog, path, builtIn);
+  evictV3(catalog, added);
+  const served = added.filter((resource) => documentPath(resource) === path);
+  if (served.length === 0) return undefined;
+  const hash = yield* customDocumentHash(catalog.info.version + programVersion, served);
+  return yield* v3Document(catalog, path, served, hash);
 }
 
+/** @param hash default: that of the content */
 function* v3Document(
   { info, v3Entries, v3Documents }: Catalog,
   path: string,
   served: readonly ResourceInfo[],
+  hash?: string,
 ): Stages<OpenApiDocument> {
-  const keys = served.map(fragmentKey);
+  const keys = [hash ?? "", ...served.map(fragmentKey)];
   const cached = v3Documents.get(path);
   if (cached !== undefined && isSame(cached.keys, keys)) return cached.document;
   const entries = yield* v3Entries.entriesOf(served);
@@ -131,7 +143,7 @@ function* v3Document(
     ...members(entries.schemas),
     utf8("}}}"),
   ];
-  const document = documentOf(info.version, jsonParts, entries);
+  const document = documentOf(jsonParts, hash ?? hashOf(info.version, entries));
   v3Documents.set(path, { document, keys });
   return document;
 }
@@ -167,7 +179,7 @@ export function* openApiV2InStages(added: Added, release: ServedRelease = "curre
     { swagger: "2.0", info },
     { paths: entries.paths.map(({ message }) => message), definitions: entries.schemas.map(({ message }) => message) },
   );
-  const json = documentOf(info.version, jsonParts, entries);
+  const json = documentOf(jsonParts, hashOf(info.version, entries));
   const document = {
     jsonParts,
     messageParts,
@@ -183,13 +195,17 @@ export function* openApiV2InStages(added: Added, release: ServedRelease = "curre
   return document;
 }
 
-function documentOf(version: string, jsonParts: readonly Uint8Array[], { paths, schemas }: Entries): OpenApiDocument {
+function hashOf(version: string, { paths, schemas }: Entries): string {
   const hashes = [...paths, ...schemas].map(({ hash }) => hash).join("");
+  return contentHash(version + hashes)
+    .toHex()
+    .toUpperCase();
+}
+
+function documentOf(jsonParts: readonly Uint8Array[], hash: string): OpenApiDocument {
   return {
     jsonParts,
-    hash: contentHash(version + hashes)
-      .toHex()
-      .toUpperCase(),
+    hash,
     get text() {
       return utf8Text(concatBytes(jsonParts));
     },

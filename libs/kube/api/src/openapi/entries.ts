@@ -74,12 +74,16 @@ export function* buildTypeEntry(typeName: string, version: OpenApiVersion, relea
 
 function* entryOf(name: string, value: string, message: Uint8Array): Stages<Entry> {
   const text = `,${JSON.stringify(name)}:${value}`;
+  return { name, json: utf8(text), message, hash: yield* hashInStages(text) };
+}
+
+export function* hashInStages(text: string): Stages<string> {
   let hash = "";
   for (let start = 0; start < text.length; start += hashedCharactersPerStage) {
     yield;
     hash = contentHash(hash + text.slice(start, start + hashedCharactersPerStage)).toHex();
   }
-  return { name, json: utf8(text), message, hash };
+  return hash;
 }
 
 /** Encodes the children first, so that no stage handles more than one node. */

@@ -21,8 +21,14 @@ export interface Entries {
   readonly schemas: readonly Entry[];
 }
 
-/** A definition's generation follows its spec. Names and verbs also depend on its status and its deletion. */
+const knownKeys = new WeakMap<ResourceInfo, FragmentKey>();
+
 export function fragmentKey(info: ResourceInfo): FragmentKey {
+  return knownKeys.getOrInsertComputed(info, newFragmentKey);
+}
+
+/** A definition's generation follows its spec. Names and verbs also depend on its status and its deletion. */
+function newFragmentKey(info: ResourceInfo): FragmentKey {
   const metadata = objectAt(info.custom?.definition ?? {}, "metadata") ?? {};
   const [uid, generation] = [textAt(metadata, "uid"), numberAt(metadata, "generation")];
   if (uid === "" || generation === undefined) return info;
