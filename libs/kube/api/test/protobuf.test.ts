@@ -208,6 +208,10 @@ t.test("a length past the end of the inner message is rejected even inside a lon
 t.test("base64 as Go reads it", async (t) => {
   for (const text of ["", "AA==", "AAE=", "AAEC", "/+8="]) t.equal(base64Bytes(text).toBase64(), text);
   t.same([...base64Bytes("AA\nEC")], [0, 1, 2]);
+  const long = "AAEC".repeat(50);
+  for (const end of ["", "AA==", "AB==", "AA\r\n\r\nEC"])
+    t.same([...base64Bytes(long + end)], [...Buffer.from(long + end, "base64")], `a long text with "${end}"`);
+  for (const end of ["    ", "\t", "AA", "-_-_"]) t.throws(() => base64Bytes(long + end), new Base64Error(long.length));
   const rejected: readonly (readonly [string, number])[] = [
     ["Not_Valid!", 3],
     ["AAECx", 4],

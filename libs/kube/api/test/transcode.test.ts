@@ -99,3 +99,13 @@ function shuffled(value: JsonValue, rng: Rng): JsonValue {
   }));
   return Object.fromEntries(entries.sort((left, right) => left.at - right.at).map(({ key, field }) => [key, field]));
 }
+
+t.test("long strings with quotes and backslashes at any offset", async (t) => {
+  const rng = seededRng(seed);
+  const pieces = ['"', "\\", "\\".repeat(70), "}", "a".repeat(61), "a".repeat(127), "a".repeat(300)];
+  const texts = Array.from({ length: 300 }, () => {
+    const value = Array.from({ length: 1 + rng.int(8) }, () => pieces[rng.int(pieces.length)]).join("");
+    return JSON.stringify({ unknown: { value }, data: { value }, metadata: { name: "a" }, other: value });
+  });
+  t.same(texts.filter((text) => !isSame("v1", "ConfigMap", text)).slice(0, 1), []);
+});

@@ -5,6 +5,8 @@ const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const padding = 0x3d;
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
+/** Below this, the call costs more than the loop. */
+const nativeCharactersMin = 64;
 const valueOf = new Int8Array(256).fill(-1);
 for (let i = 0; i < alphabet.length; i++) valueOf[alphabet.charCodeAt(i)] = i;
 
@@ -18,6 +20,20 @@ export class Base64Error extends Error {
 
 /** @throws Base64Error */
 export function base64Bytes(text: string): Uint8Array {
+  return (text.length >= nativeCharactersMin ? decodeCanonical(text) : undefined) ?? decodeByGroups(text);
+}
+
+/** @returns undefined unless the text is as an encoder writes it, where both decoders agree */
+function decodeCanonical(text: string): Uint8Array | undefined {
+  try {
+    const bytes = Uint8Array.fromBase64(text, { lastChunkHandling: "strict" });
+    return Math.ceil(bytes.length / 3) * 4 === text.length ? bytes : undefined; // it skips white space
+  } catch {
+    return undefined;
+  }
+}
+
+function decodeByGroups(text: string): Uint8Array {
   const bytes = new Uint8Array(Math.ceil((text.length * 3) / 4));
   let written = 0;
   let at = 0;

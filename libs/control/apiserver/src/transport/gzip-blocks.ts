@@ -9,8 +9,8 @@ export const gzipHeader = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 const flushMarker = Uint8Array.of(0, 0, 0, 0xff, 0xff);
 const finalBlock = Uint8Array.of(1, 0, 0, 0xff, 0xff);
 const storedBlockBytesMax = 0xffff;
-/** The level is Kubernetes'. */
-const fast = { level: 1, finishFlush: constants.Z_SYNC_FLUSH } as const;
+/** On objects, zlib's level 3 takes about as long as its level 1, whose output is up to twice that of Go's. */
+const fast = { level: 3, finishFlush: constants.Z_SYNC_FLUSH } as const;
 const sample = { slices: 4, sliceBytes: 2 * 1024 };
 /** Base64 of random bytes shrinks to 0.76, by its alphabet alone. Objects shrink to less than 0.4. */
 const shrinksTo = { byAlphabet: 0.7, notAtAll: 0.95 };

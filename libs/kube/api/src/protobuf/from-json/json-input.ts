@@ -28,6 +28,9 @@ const daysBefore = [0, 31, 61, 92, 122, 153, 184, 214, 245, 275, 306, 337] as co
 /** The number of days from March 1 of the year 0 to the Unix epoch. */
 const daysToEpoch = 719_468;
 
+/** Past this many bytes, a native search for the next quote is worth its call. */
+const scannedTextBytesMax = 128;
+
 export class JsonInput {
   bytes: Uint8Array = new Uint8Array(0);
   at = 0;
@@ -153,13 +156,20 @@ export class JsonInput {
 
   skipText(): void {
     const { bytes } = this;
-    for (let i = this.at + 1; i < bytes.length; i++) {
-      const byte = bytes[i];
-      if (byte === backslash) i += 1;
-      else if (byte === quote) {
-        this.at = i + 1;
-        return;
+    for (let i = this.at + 1; i < bytes.length;) {
+      for (const end = Math.min(bytes.length, i + scannedTextBytesMax); i < end; i++) {
+        const byte = bytes[i];
+        if (byte === backslash) i += 1;
+        else if (byte === quote) {
+          this.at = i + 1;
+          return;
+        }
       }
+      // Continue before the next quote and the backslashes that may escape it.
+      let next = bytes.indexOf(quote, i);
+      if (next < 0) break;
+      while (next > i && bytes[next - 1] === backslash) next -= 1;
+      i = next;
     }
     throw unexpectedInput;
   }
@@ -167,17 +177,15 @@ export class JsonInput {
   #skipNested(): void {
     const { bytes } = this;
     let depth = 0;
-    let isText = false;
-    for (let i = this.at; i < bytes.length; i++) {
-      const byte = bytes[i];
-      if (byte === quote) isText = !isText;
-      else if (isText) {
-        if (byte === backslash) i += 1;
-      } else if (byte === openBrace || byte === openBracket) depth += 1;
-      else if ((byte === closeBrace || byte === closeBracket) && --depth === 0) {
-        this.at = i + 1;
-        return;
+    while (this.at < bytes.length) {
+      const byte = bytes[this.at];
+      if (byte === quote) {
+        this.skipText();
+        continue;
       }
+      this.at += 1;
+      if (byte === openBrace || byte === openBracket) depth += 1;
+      else if ((byte === closeBrace || byte === closeBracket) && --depth === 0) return;
     }
     throw unexpectedInput;
   }
