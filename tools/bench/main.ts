@@ -1,10 +1,11 @@
 // Benchmarks. Usage: npm run bench -- NAME [--rounds N] [--seconds S] [--only TEXT] [--json] [--save]
-//   build-peers  builds etcd, etcdutl, etcd's benchmark, CoreDNS and Kubernetes' servers with Go. The benchmarks put them on their PATH
+//   build-peers  builds etcd, etcdutl, etcd's benchmark, CoreDNS, Kubernetes' servers and its kubelet with Go. The benchmarks put them on their PATH
 //   published [PART...]  runs and saves the benchmarks of docs/reference/performance.md; see publish/published-set.ts
 //   peers   the store and the API beside etcd and kube-apiserver, loaded by etcd's `benchmark` and by `wrk`, which must be on
 //           the PATH; and the floors that this machine sets. With --only client-go, informers and Lease renewals
-//   wide    over a hundred operations of the API, kubectl, helm, the controllers, the store and DNS beside their peers, small and
+//   wide    over a hundred operations of the API, kubectl, helm, the controllers, the store, DNS and streams beside their peers, small and
 //           large: in a loop, on the first call and after BENCH_SILENCE_SECONDS (60). --only takes a regular expression for the rows
+//   commands  triarch's own commands on the clusters of `wide`, such as a namespace restore
 //   lone-put  the latency of one client's puts at the leader and at a follower, beside etcd and --baseline DIR
 //   node    pod creation to Ready beside docker run; CPU of a kubelet with 50 idle pods
 //   proxy   full sync and one endpoint change with 5,000 Services, beside the real kube-proxy
@@ -72,6 +73,7 @@ import { benchStart } from "./start/bench-start.ts";
 import { benchTenants } from "./tenants.ts";
 import { benchVirtualIp } from "./virtual-ip.ts";
 import { benchVolumes } from "./volumes/bench-volumes.ts";
+import { benchCommands } from "./wide/bench-commands.ts";
 import { benchWide } from "./wide/bench-wide.ts";
 import { benchWireGuard } from "./wireguard.ts";
 
@@ -118,6 +120,7 @@ const savable: Readonly<Record<string, () => Promise<Outcome>>> = {
 
 const others: Readonly<Record<string, () => Promise<string> | string>> = {
   "build-peers": () => buildPeers(options),
+  commands: () => benchCommands(),
   distance: () => benchDistance(options),
   devices: () => benchDevices({ ...options, baseline: values.baseline }),
   footprint: () => benchFootprint({ ...options, baseline: values.baseline }),

@@ -26,6 +26,7 @@ const peerPrograms: Readonly<Record<string, DependencyProgram>> = {
   "kube-apiserver": kubernetesProgram("kube-apiserver", kubernetesVersion),
   "kube-controller-manager": kubernetesProgram("kube-controller-manager", kubernetesVersion),
   "kube-scheduler": kubernetesProgram("kube-scheduler", kubernetesVersion),
+  kubelet: kubernetesProgram("kubelet", kubernetesVersion),
 };
 
 function peersFolder(): string {

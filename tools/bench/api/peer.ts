@@ -21,13 +21,13 @@ const readyPollMs = 250;
 export class Peer {
   readonly #agent: Agent;
   readonly #etcd: BenchCluster;
-  readonly #servers: readonly ChildProcess[];
-  readonly #ended: Promise<unknown>;
+  readonly #encryptionFile: string;
+  readonly #servers = new Map<number, { readonly child: ChildProcess; readonly ended: Promise<unknown> }>();
 
   private constructor(etcd: BenchCluster, encryptionFile: string) {
     this.#etcd = etcd;
-    this.#servers = apiPorts.map((port) => spawn(program, flagsOf(port, etcd, encryptionFile), { stdio: "ignore" }));
-    this.#ended = Promise.all(this.#servers.map((server) => new Promise((resolve) => server.once("close", resolve))));
+    this.#encryptionFile = encryptionFile;
+    for (const server of apiPorts.keys()) this.startServer(server);
     this.#agent = new Agent({ connect: { ...etcd.tls }, headersTimeout: readyTimeoutMs });
   }
 
@@ -65,13 +65,32 @@ export class Peer {
 
   /** The process ids of the API servers and the etcd members. */
   get pids(): readonly number[] {
-    return [...this.#servers.flatMap(({ pid }) => pid ?? []), ...this.#etcd.pids];
+    return [...[...this.#servers.values()].flatMap(({ child }) => child.pid ?? []), ...this.#etcd.pids];
+  }
+
+  /** The files of the one certificate. */
+  get files(): BenchCluster["files"] {
+    return this.#etcd.files;
+  }
+
+  /** It does not wait for the API server to be ready. @returns its process id */
+  startServer(server: number): number {
+    const child = spawn(program, flagsOf(apiPorts[server] ?? 0, this.#etcd, this.#encryptionFile), { stdio: "ignore" });
+    this.#servers.set(server, { child, ended: new Promise((resolve) => child.once("close", resolve)) });
+    return child.pid ?? 0;
+  }
+
+  /** Its etcd member keeps running. */
+  async stopServer(server: number): Promise<void> {
+    const { child, ended } = this.#servers.get(server) ?? {};
+    this.#servers.delete(server);
+    child?.kill("SIGKILL");
+    await ended;
   }
 
   async close(): Promise<void> {
     await this.#agent.destroy();
-    for (const server of this.#servers) server.kill("SIGKILL");
-    await this.#ended;
+    await Promise.all(apiPorts.map((_, server) => this.stopServer(server)));
     await this.#etcd.stop();
   }
 
@@ -81,7 +100,7 @@ export class Peer {
       try {
         return await this.#send(server, "/readyz");
       } catch (cause) {
-        const child = this.#servers[server];
+        const child = this.#servers.get(server)?.child;
         if (child?.exitCode === null && performance.now() < giveUpMs) await delay(readyPollMs);
         else throw new Error(`did not get ready: ${child?.spawnargs.join(" ")}`, { cause });
       }
@@ -121,6 +140,7 @@ function flagsOf(port: number, { urls, files: { ca, cert, key } }: BenchCluster,
     ...["--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none"],
     ...["--tls-cert-file", cert, "--tls-private-key-file", key, "--client-ca-file", ca],
     ...["--etcd-servers", urls.join(), "--etcd-cafile", ca, "--etcd-certfile", cert, "--etcd-keyfile", key],
+    ...["--kubelet-client-certificate", cert, "--kubelet-client-key", key],
     ...["--service-account-key-file", cert, "--service-account-signing-key-file", key],
     ...["--service-account-issuer", "https://kubernetes.default.svc", "--service-cluster-ip-range", "10.96.0.0/16"],
   ];

@@ -21,6 +21,14 @@ export interface ControlPlane {
   readonly apiUrl: string;
   /** A Kubernetes server is a kube-apiserver and an etcd member. */
   readonly pids: Readonly<Record<"scheduler" | "controller manager" | "servers", readonly number[]>>;
+  readonly lastServer: RestartedServer;
+}
+
+export interface RestartedServer {
+  readonly apiUrl: string;
+  stop(): Promise<void>;
+  /** @returns its process id, as soon as it has one */
+  start(): Promise<number>;
 }
 
 export type StartControlPlane = (
@@ -56,6 +64,14 @@ export const triarchOf =
         "controller manager": pidsOf("controller-manager-1"),
         servers: pidsOf("m1", "m2", "m3"),
       },
+      lastServer: {
+        apiUrl: servers.apiUrls[2] ?? "",
+        stop: () => servers.order("stop", "m3"),
+        start: async () => {
+          await servers.order("start", "m3");
+          return (await servers.processes()).get("m3") ?? 0;
+        },
+      },
     };
   };
 
@@ -84,7 +100,12 @@ export const startKubernetes: StartControlPlane = async (resources, { withSchedu
   const scheduler = withScheduler
     ? [await startComponent(resources, "kube-scheduler", [`--kubeconfig=${kubeconfig}`])]
     : [];
-  return { kubeconfig, apiUrl, pids: { scheduler, "controller manager": [manager], servers: peer.pids } };
+  const lastServer = {
+    apiUrl: peer.access.servers[2] ?? "",
+    stop: () => peer.stopServer(2),
+    start: async () => peer.startServer(2),
+  };
+  return { kubeconfig, apiUrl, pids: { scheduler, "controller manager": [manager], servers: peer.pids }, lastServer };
 };
 
 /** @returns the process id */

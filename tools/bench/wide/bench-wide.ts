@@ -20,6 +20,9 @@ import { scales, type ApiSide, type Operation, type Scale, type Side } from "./o
 import { populate } from "./population.ts";
 import { programOperations } from "./program-operations.ts";
 import { readOperations } from "./read-operations.ts";
+import { startOperations, startSideOf, type StartSide } from "./start-operations.ts";
+import { streamOperations, type StreamSide } from "./stream-operations.ts";
+import { startStreamSides } from "./stream-sides.ts";
 import { fillStore, storeOperations, type StoreSide } from "./store-operations.ts";
 import { report, type Row } from "./summary.ts";
 import { writeOperations } from "./write-operations.ts";
@@ -44,9 +47,10 @@ export async function benchWide(options: {
   for (const scale of scales) {
     const select = <S extends Side>(all: readonly Operation<S>[]): readonly Operation<S>[] =>
       all.filter(({ name }) => pattern.test(`${name} ×${scale}`));
-    rows.push(...(await measureApi(select(apiOperations), scale, measuring)));
+    rows.push(...(await measureApi(select(apiOperations), select(startOperations), scale, measuring)));
     rows.push(...(await measureStore(select(storeOperations), scale, measuring)));
     rows.push(...(await measureDns(select(dnsOperations), scale, measuring)));
+    rows.push(...(await measureStreams(select(streamOperations), scale, measuring)));
   }
   if (rows.length === 0) throw new Error(`no operation matches ${options.only}`);
   return options.json ? JSON.stringify(rows) : report(rows);
@@ -54,20 +58,27 @@ export async function benchWide(options: {
 
 async function measureApi(
   operations: readonly Operation<ApiSide>[],
+  starts: readonly Operation<StartSide>[],
   scale: Scale,
   options: MeasureOptions,
 ): Promise<Row[]> {
-  if (operations.length === 0) return [];
+  if (operations.length + starts.length === 0) return [];
   for (const line of await ensureClientPrograms(thisCheckout, { long: false })) progress(line);
   await using resources = new AsyncDisposableStack();
-  const peer = await startApiSide(resources, startKubernetes, scale);
-  const ours = await startApiSide(resources, startTriarch, scale);
+  const peer = await startApiSides(resources, startKubernetes, scale);
+  const ours = await startApiSides(resources, startTriarch, scale);
   await delay(settleMs);
-  return await measure(operations, { ours, peer }, options);
+  const rows = await measure(operations, { ours: ours.api, peer: peer.api }, options);
+  // A restart would disturb the other operations. A silence before it changes nothing.
+  return [...rows, ...(await measure(starts, { ours: ours.start, peer: peer.start }, { ...options, silenceMs: 0 }))];
 }
 
 /** Its clients connect to the first server, without a balancer. */
-async function startApiSide(resources: AsyncDisposableStack, start: StartControlPlane, scale: Scale): Promise<ApiSide> {
+async function startApiSides(
+  resources: AsyncDisposableStack,
+  start: StartControlPlane,
+  scale: Scale,
+): Promise<{ api: ApiSide; start: StartSide }> {
   const plane = await start(resources, { withScheduler: false });
   if (plane === undefined) throw new Error(missingPeers);
   const access = await readKubeconfig(plane.kubeconfig, () => undefined, { platform });
@@ -79,14 +90,22 @@ async function startApiSide(resources: AsyncDisposableStack, start: StartControl
   const api = resources.use(new ApiClient(plane.apiUrl, access));
   progress(`filling ${plane.apiUrl} ×${scale}`);
   await populate(api, scale);
+  const pids = Object.values(plane.pids).flat();
   return {
-    scale,
-    api,
-    kubeconfig,
-    folder,
-    pids: Object.values(plane.pids).flat(),
-    receivedBytes: () => api.receivedBytes,
+    api: { scale, api, kubeconfig, folder, pids, receivedBytes: () => api.receivedBytes },
+    start: startSideOf(scale, plane.lastServer, access),
   };
+}
+
+async function measureStreams(
+  operations: readonly Operation<StreamSide>[],
+  scale: Scale,
+  options: MeasureOptions,
+): Promise<Row[]> {
+  if (operations.length === 0) return [];
+  for (const line of await ensureClientPrograms(thisCheckout, { long: false })) progress(line);
+  await using resources = new AsyncDisposableStack();
+  return await measure(operations, await startStreamSides(resources, scale), options);
 }
 
 async function measureStore(

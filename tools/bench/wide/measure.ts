@@ -32,8 +32,8 @@ class Caller<S extends Side> {
 
   /** @returns the mean of that many calls */
   async call(times = 1): Promise<Sample> {
-    const { pids, receivedBytes = () => 0 } = this.#side;
-    const usedMs = (): number => pids.reduce((sum, pid) => sum + cpuClockMs(pid), 0);
+    const { receivedBytes = () => 0 } = this.#side;
+    const usedMs = (): number => this.#side.pids.reduce((sum, pid) => sum + cpuClockMs(pid), 0);
     let [wallMs, cpuMs, bytes] = [0, 0, 0];
     // What follows a response, such as the followers' writes, overlaps with the next call. So the CPU is read around all
     // calls, unless their preparation makes requests.
@@ -59,6 +59,7 @@ export async function measure<S extends Side>(
   sides: { readonly ours: S; readonly peer: S },
   { rounds, seconds, silenceMs }: MeasureOptions,
 ): Promise<Row[]> {
+  if (operations.length === 0) return [];
   const { scale } = sides.ours;
   const states = operations.map((operation) => ({
     name: operation.name,

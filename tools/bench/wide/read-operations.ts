@@ -95,6 +95,38 @@ const fanOut: Operation<ApiSide> = {
   },
 };
 
+interface Discovery {
+  readonly items: readonly {
+    readonly metadata: { readonly name?: string };
+    readonly versions: readonly {
+      readonly version: string;
+      readonly resources: readonly { readonly resource: string; readonly verbs: readonly string[] }[];
+    }[];
+  }[];
+}
+
+/** Argo CD fills its cache from the first page of 500 of every resource that it can watch, 50 at a time. */
+const everyResource: Operation<ApiSide> = {
+  name: "list every resource",
+  prepare: async ({ api }) => {
+    const paths: string[] = [];
+    for (const root of ["/api", "/apis"]) {
+      for (const { metadata, versions } of (await api.send({ path: root, accept: discovery })).json<Discovery>()
+        .items) {
+        const { version = "", resources = [] } = versions[0] ?? {};
+        const prefix = [root, metadata.name, version].filter(Boolean).join("/");
+        for (const { resource, verbs } of resources)
+          if (verbs.includes("watch")) paths.push(`${prefix}/${resource}?limit=500`);
+      }
+    }
+    const left = paths.values();
+    const lister = async (): Promise<void> => {
+      for (const path of left) await api.send({ path });
+    };
+    return () => Promise.all(Array.from({ length: 50 }, lister));
+  },
+};
+
 export const readOperations: readonly Operation<ApiSide>[] = [
   get("version", "/version"),
   get("readiness", "/readyz", "*/*"),
@@ -143,6 +175,7 @@ export const readOperations: readonly Operation<ApiSide>[] = [
   get("list CRDs", `${definitions}?limit=500`),
   get("list CRDs, Table", `${definitions}?limit=500`, table),
   get("list bindings, protobuf", `${rbac}/clusterrolebindings`, protobuf),
+  everyResource,
   get("list nothing", `${pathOf("jobs")}?limit=500`),
   initialEvents("start an informer of pods", pods, protobuf),
   initialEvents("start an informer of custom resources", certificates, "application/json"),
