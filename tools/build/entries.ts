@@ -16,7 +16,6 @@ export const programEntries: Readonly<Record<string, string>> = {
   "transfer-worker": "libs/ops/backups/src/storage/transfer-worker.ts",
   "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",
   "file-helper": "apps/kubelet/src/volumes/isolation/file-helper.ts",
-  "pod-dialer": "libs/node/cri/src/pod-dialer.ts",
 };
 
 /** These import programs as libraries, so they are bundled separately, with `import.meta.main` false. */

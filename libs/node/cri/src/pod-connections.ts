@@ -1,38 +1,51 @@
-// Connects to a port on a pod's loopback address. A socket keeps the network namespace in which it was made, so a
-// short-lived process makes it there. The kubelet then holds the connection itself, with its half-closes and resets.
-import { spawn } from "node:child_process";
-import type { Socket } from "node:net";
-import { fileURLToPath } from "node:url";
+// Connects to a port on a pod's loopback address. A socket keeps the network namespace in which it was made, so this thread
+// enters the pod's for that one step. The kubelet then holds the connection itself, with its half-closes and resets.
+import { once } from "node:events";
+import type { DynamicLibraryResult } from "node:ffi";
+import { open } from "node:fs/promises";
+import { BoundSocket, Socket } from "node:net";
 
-const dialer = fileURLToPath(
-  new URL(import.meta.url.endsWith(".ts") ? "./pod-dialer.ts" : "./pod-dialer.js", import.meta.url),
-);
 const dialTimeoutMs = 30_000;
-const problemBytesMax = 4096;
+/** CLONE_NEWNET of sched.h. */
+const networkNamespaceType = 0x4000_0000;
+const signatures = { setns: { arguments: ["i32", "i32"], return: "i32" } } as const;
+
+let libc: DynamicLibraryResult<typeof signatures> | undefined;
 
 /**
+ * Tries IPv4, and then IPv6.
  * @param networkNamespace its file, such as `/proc/PID/ns/net`
  * @throws Error if the connection fails, or the signal aborts before it is made
  */
-export function connectInPod(networkNamespace: string, port: number, signal: AbortSignal): Promise<Socket> {
-  const child = spawn("nsenter", [`--net=${networkNamespace}`, process.execPath, dialer, String(port)], {
-    stdio: ["ignore", "ignore", "pipe", "ipc"],
-    signal,
-    timeout: dialTimeoutMs,
-    killSignal: "SIGKILL",
-  });
-  let problem = "";
-  child.stderr?.setEncoding("utf8").on("data", (text: string) => (problem = (problem + text).slice(-problemBytesMax)));
-  return new Promise((resolve, reject) => {
-    child.on("error", reject);
-    child.once("close", () => reject(new Error(problem.trim() || `no connection within ${dialTimeoutMs / 1000} s`)));
-    child.once("message", (_text, handle) => {
-      const socket = handle as Socket | undefined;
-      if (socket === undefined) return reject(new Error("the kubelet has too many open files"));
-      socket.allowHalfOpen = true;
-      socket.setNoDelay(true).on("error", () => undefined);
-      if (signal.aborted) socket.destroy();
-      resolve(socket);
-    });
-  });
+export async function connectInPod(networkNamespace: string, port: number, signal: AbortSignal): Promise<Socket> {
+  await using pod = await open(networkNamespace);
+  await using own = await open("/proc/self/ns/net");
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(dialTimeoutMs)]);
+  const dial = async (host: string): Promise<Socket> => {
+    const handle = inNamespace({ entered: pod.fd, own: own.fd }, () => new BoundSocket({ host }));
+    const socket = new Socket({ handle, allowHalfOpen: true, noDelay: true }).on("error", () => undefined);
+    try {
+      await once(socket.connect(port, host), "connect", { signal: deadline });
+      return socket;
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  };
+  return await dial("127.0.0.1").catch((error: unknown) => dial("::1").catch(() => Promise.reject(error as Error)));
+}
+
+/** `make` must be synchronous, so that nothing else on this thread runs in that namespace. */
+function inNamespace<T>({ entered, own }: { readonly entered: number; readonly own: number }, make: () => T): T {
+  libc ??= process.getBuiltinModule("node:ffi").dlopen(null, signatures);
+  const { setns } = libc.functions;
+  // Entering its own namespace first proves that this thread can return to it.
+  if (setns(own, networkNamespaceType) !== 0 || setns(entered, networkNamespaceType) !== 0)
+    throw new Error("cannot enter the pod's network namespace, which needs CAP_SYS_ADMIN");
+  try {
+    return make();
+  } finally {
+    // Every later connection and child process would be in the pod's network.
+    if (setns(own, networkNamespaceType) !== 0) process.abort();
+  }
 }

@@ -86,7 +86,7 @@ export class ChannelSocket {
 
   #receive(data: RawData): void {
     this.#onData();
-    const message = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer);
+    const message = Array.isArray(data) ? Buffer.concat(data) : (data as Buffer);
     const first = message[0];
     if (first === undefined) return;
     if (this.#canCloseChannels && first === closeChannel) {

@@ -159,8 +159,11 @@ export class SpdyConnection {
     this.#options.onData?.();
     for (let at = 0; at < bytes.length; at += dataFrameBytesMax) {
       const part = bytes.subarray(at, at + dataFrameBytesMax);
-      this.#write(dataHead(id, part.length, false));
-      this.#write(part, at + part.length === bytes.length ? callback : flushed);
+      // A copy costs less than a write of the head alone, which is a system call and a TLS record.
+      this.#write(
+        Buffer.concat([dataHead(id, part.length, false), part]),
+        at + part.length === bytes.length ? callback : flushed,
+      );
     }
     if (bytes.length === 0) callback();
   }
