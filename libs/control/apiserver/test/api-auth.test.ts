@@ -1,6 +1,7 @@
 import http2 from "node:http2";
 import t from "tap";
 import { createCa } from "@triarch/pki";
+import { waitFor } from "@triarch/test-support";
 import { labelSetsMax } from "../src/filters/request-metrics.ts";
 import { pod, startTestServer, testCa } from "./support/test-server.ts";
 
@@ -22,6 +23,24 @@ t.test("anonymous: health and version only", async (t) => {
     details: { kind: "pods" },
   });
   t.equal((await call("GET", "/metrics")).statusCode, 403);
+});
+
+t.test("the series of a custom resource go with its definition", async (t) => {
+  const { call } = server;
+  const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+  const version = { name: "v1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } };
+  for (const [plural, kind] of Object.entries({ carts: "Cart", crates: "Crate" })) {
+    const spec = { group: "example.com", scope: "Cluster", names: { plural, kind }, versions: [version] };
+    await call("POST", definitions, { metadata: { name: `${plural}.example.com` }, spec });
+    await waitFor(async () => (await call("GET", `/apis/example.com/v1/${plural}`)).statusCode === 200, {
+      what: plural,
+    });
+  }
+  const counts = async (plural: string) => (await call("GET", "/metrics")).text.includes(`resource="${plural}"`);
+  t.ok(await counts("carts"));
+  await call("DELETE", `${definitions}/carts.example.com`);
+  await waitFor(async () => !(await counts("carts")), { what: "its series are gone" });
+  t.ok(await counts("crates"));
 });
 
 t.test("names invented by unauthenticated clients do not fill the metrics", async (t) => {

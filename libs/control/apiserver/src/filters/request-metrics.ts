@@ -123,6 +123,16 @@ export class RequestMetrics {
     timed.native.sli.observe(seconds - queuedSeconds);
   }
 
+  /** Drops the series of a deleted CustomResourceDefinition, which would otherwise add up to the limit. */
+  forget({ group, resource }: { readonly group: string; readonly resource: string }): void {
+    for (const [key, { budget }] of this.#series) {
+      const [, , ofGroup, , ofResource] = key.split("\0");
+      if (ofGroup !== group || ofResource !== resource || budget === undefined) continue;
+      this.#series.delete(key);
+      this.#used[budget] -= 1;
+    }
+  }
+
   observeCertificate(remainingSeconds: number): void {
     this.#expiry.observe(remainingSeconds);
   }

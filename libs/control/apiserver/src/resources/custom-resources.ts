@@ -27,7 +27,7 @@ export interface CustomResources {
    */
   onChange(resource: ResourceInfo, listener: () => void): () => void;
   /** Watches definitions until the follower or the store is closed. */
-  follow(): ResourceFollower;
+  follow(onDeleted: (resource: ResourceInfo) => void): ResourceFollower;
 }
 
 const ownGroups: ReadonlySet<string> = new Set(resources.map(({ group }) => group));
@@ -68,7 +68,7 @@ export function customResourceLookup(platform: Platform, store: ResourceStore): 
       listener();
       return () => undefined;
     },
-    follow: () =>
+    follow: (onDeleted) =>
       followResource(
         store,
         definitions,
@@ -76,7 +76,9 @@ export function customResourceLookup(platform: Platform, store: ResourceStore): 
           listeners.notify(object.name, type === "DELETED" ? undefined : object.object());
           // Its objects are gone too, so drop their cache. A late request would load it again.
           const gone = type === "DELETED" ? storedCustomResource(object.object()) : undefined;
-          if (gone !== undefined) store.forget(gone);
+          if (gone === undefined) return;
+          store.forget(gone);
+          onDeleted(gone);
         },
         { platform },
       ),

@@ -211,6 +211,7 @@ class RunningApiServer implements ApiServer {
     registerDrillResults(this.#platform, metrics, this.#store, registry.customResources);
     const { store, startRouteExtension } = this.#options;
     this.#extension = startRouteExtension?.({ store, objects: coreObjects(this.#store), logger });
+    const requestMetrics = new RequestMetrics(metrics, () => this.#clock.monotonicMs());
     const handle = requestHandler({
       api,
       extension: this.#extension,
@@ -230,7 +231,7 @@ class RunningApiServer implements ApiServer {
       release: () => this.#served.release,
       fairness,
       audit: this.#audit,
-      metrics: new RequestMetrics(metrics, () => this.#clock.monotonicMs()),
+      metrics: requestMetrics,
       clock: this.#clock,
       logger,
     });
@@ -271,7 +272,7 @@ class RunningApiServer implements ApiServer {
     this.#startup.finish("serviceAddresses");
     this.#ownStatus = startStatusControllers({ registry, logger, serviceCidr, discovery: remote.discovery });
     this.#apiServices = followApiServices(this.#platform, metrics, this.#store);
-    this.#definitions = registry.customResources.follow();
+    this.#definitions = registry.customResources.follow((gone) => requestMetrics.forget(gone));
     this.#startup.finish("controllers");
     this.#flowControl = followConfiguration({ registry, fairness, timers: this.#platform.timers, logger });
     await retryBootstrap(this.#platform, () => this.#publish(registry), this.#options);
