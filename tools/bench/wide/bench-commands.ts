@@ -75,8 +75,8 @@ async function timeCommands(scale: Scale): Promise<ReadonlyMap<string, number>> 
     await kubectl(`-n ${lost} get ${Object.keys(lostKinds).join()} -l lost -o json`),
   );
   await kubectl(`delete namespace ${lost}`);
-  for (const flags of ["--dry-run", "--yes"]) {
-    const command = `snapshot restore saved --namespace ${lost} ${flags}`;
+  for (const flags of [" --dry-run", ""]) {
+    const command = `snapshot restore saved --namespace ${lost}${flags}`;
     await time(command, () => triarch(command));
   }
   await kubectl(`delete namespace ${lost}`);

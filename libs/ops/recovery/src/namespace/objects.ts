@@ -1,4 +1,4 @@
-// Creates the objects of a namespace one by one. What an interruption leaves undone is recorded in annotations.
+// Creates the objects of a namespace. What an interruption leaves undone is recorded in annotations.
 import { deepEqual, type JsonObject } from "@triarch/apimachinery";
 import { Rejection, type NamespaceApi } from "./api.ts";
 import { changedFields } from "./differences.ts";

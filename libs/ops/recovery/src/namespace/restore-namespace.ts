@@ -5,6 +5,7 @@ import type { JsonObject } from "@triarch/apimachinery";
 import { OperationError, type Progress } from "@triarch/reporting";
 import type { Abortable, Platform, WithPlatform } from "@triarch/platform";
 import { NamespaceApi } from "./api.ts";
+import { Batches, independentRuns } from "./batches.ts";
 import { compareNamespace } from "./comparison.ts";
 import { withCurrentEndpoints } from "./endpoints.ts";
 import type { RestoredTime } from "./files-plan.ts";
@@ -45,7 +46,7 @@ interface SavedNamespace {
 }
 
 /**
- * Reports each object as soon as it is done, and then each difference from the backup.
+ * Reports the objects in the order of their creation, and then each difference from the backup.
  * @returns how many objects could not be created, lack their files, or differ in a way that matters
  */
 export async function restoreNamespace(
@@ -64,13 +65,11 @@ export async function restoreNamespace(
   const wanted = backup.saved.filter((item) => !skipped.has(item));
   const ordered = inCreationOrder(await withCurrentEndpoints(api, wanted, report));
   const planned = withKeptAddressesFirst(ordered, await takenAddresses(api, ordered));
-  const restorer = new ObjectRestorer({ api, planned, dryRun, report });
+  const batches = new Batches(report, signal);
+  const restorer = new ObjectRestorer({ api, planned, dryRun, report: batches.report });
 
   const comesFirst = (item: SavedObject): boolean => item.resource.kind === "Namespace" || isConfiguration(item);
-  for (const item of planned.filter(comesFirst)) {
-    signal?.throwIfAborted();
-    await restorer.restore(item);
-  }
+  await batches.run(independentRuns(planned.filter(comesFirst), planned), (item) => restorer.restore(item));
   await restorer.finishConfiguration();
   const files = new MissingFiles({ platform, client, time: backup.time, progress: options.progress, signal });
   const volumes = await reserveVolumes(platform, planned.filter(isClaim), {
@@ -81,20 +80,18 @@ export async function restoreNamespace(
     dryRun,
     signal,
   });
-  for (const item of planned.filter((item) => !comesFirst(item))) {
-    signal?.throwIfAborted();
-    await restorer.restore(item, volumes.get(item));
-  }
+  const others = independentRuns(
+    planned.filter((item) => !comesFirst(item)),
+    planned,
+  );
+  await batches.run(others, (item) => restorer.restore(item, volumes.get(item)));
   for (const [item, reason] of skipped)
     report({ label: labelOf(item), action: "skipped", notes: [{ severity: "info", text: reason }] });
 
   const withoutFiles = planned.filter((item) => volumes.get(item)?.hasLostFiles === true);
   const countFailed = (): number => new Set([...restorer.failed, ...withoutFiles]).size;
   if (dryRun) return { failed: countFailed() };
-  for (const item of planned) {
-    signal?.throwIfAborted();
-    await restorer.restoreManagers(item);
-  }
+  await batches.run([planned], (item) => restorer.restoreManagers(item));
 
   // The nodes work on all requests at once, while the objects are compared.
   const lacking = planned.filter((item) => volumes.get(item)?.kind === "lacking" && !restorer.failed.has(item));
