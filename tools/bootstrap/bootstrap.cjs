@@ -62,8 +62,9 @@ function ensureInstalled(inPrepare) {
 }
 
 function main() {
-  if (Number.parseInt(process.versions.node) < 26)
-    fail(`Node ${process.versions.node} is too old`, "install Node 26 or later");
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  if (major < 26 || (major === 26 && minor < 4))
+    fail(`Node ${process.versions.node} is too old`, "install Node 26.4 or later");
   const [name, ...rest] = process.argv.slice(2);
   const program = programs[name];
   if (program === undefined) {

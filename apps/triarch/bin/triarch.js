@@ -38,8 +38,9 @@ async function runCommandLine() {
 }
 
 try {
-  if (Number.parseInt(process.versions.node) < 26)
-    throw new Error(`Node ${process.versions.node} is too old: install Node 26 or later`);
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  if (major < 26 || (major === 26 && minor < 4))
+    throw new Error(`Node ${process.versions.node} is too old: install Node 26.4 or later`);
   hideToken();
   await runCommandLine();
 } catch (error) {
