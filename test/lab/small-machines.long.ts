@@ -11,6 +11,7 @@ import { blockWith, fromGuide, tokenIn } from "../docs/install-guide.ts";
 import { healthy } from "../hosts/servers.ts";
 import { credentials, withoutSeaweed } from "../recovery/seaweed.ts";
 import { needs, needsKubectl } from "../support/requirements.ts";
+import { until } from "../support/until.ts";
 import { startBucket } from "./bucket.ts";
 import { HostLab } from "./host-lab.ts";
 import type { LabHost } from "./lab-host.ts";
@@ -46,7 +47,9 @@ async function deployVolumes(server: LabHost): Promise<void> {
 /** Replaces 20 MB of each database's 200, in 200 files. */
 async function writeVolumes(server: LabHost, minute: number): Promise<void> {
   const script = `for i in $(seq 200); do head -c 100000 /dev/urandom >/data/${minute % 10}-$i; done`;
-  for (const pod of ["db-0", "db-1", "db-2"]) await server.kubectl("-n", "shop", "exec", pod, "--", "sh", "-c", script);
+  // The virtual IP may move on a saturated machine, which resets the connection.
+  for (const pod of ["db-0", "db-1", "db-2"])
+    await until(`${pod} to write`, 180_000, () => server.kubectl("-n", "shop", "exec", pod, "--", "sh", "-c", script));
 }
 
 /** The long-running processes in a limit, each with its anonymous memory in MiB. */
