@@ -138,7 +138,7 @@ export const releasedFaults: readonly PlantedFault[] = [
   },
   {
     name: "a restored namespace keeps the restore as its field manager",
-    edits: [edit(restoreNamespace, "await restorer.restoreManagers(item);", "")],
+    edits: [edit(restoreNamespace, "await batches.run([planned], (item) => restorer.restoreManagers(item));", "")],
     rounds: 1,
     scenario: /restore-namespace/,
     finding: /promise 9 .*APPLY .*409/,
