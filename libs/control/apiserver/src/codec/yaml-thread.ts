@@ -17,9 +17,9 @@ import { readYaml, YamlError, type YamlText } from "./yaml.ts";
 import type { YamlOutcome } from "./yaml-worker.ts";
 
 /** A body within both bounds is parsed on the calling thread. An ordinary manifest has a separator in ten bytes. */
-const inlineYamlBytesMax = 64 * 1024;
+const inlineYamlBytesMax = 16 * 1024;
 const inlineYamlSeparatorsMax = 3_000;
-const separators: ReadonlySet<number> = new Set(Buffer.from("\n\r,:?-[{&!*#\"'"));
+const separators: ReadonlySet<number> = new Set(Buffer.from("\n\r,:?-[{"));
 /** Maximum bodies queued for the thread, in total and per user. Further requests get 429. */
 const waitingMax = 64;
 const waitingPerUserMax = 16;
@@ -95,7 +95,7 @@ const threadOf = perPlatform((platform) => new YamlThread(platform));
 /** Kept as long as the request is, so that the audit log need not parse its body again. */
 const parsedBodies = new WeakMap<Uint8Array, () => JsonValue>();
 
-/** The cost of parsing follows the number of nodes, each of which needs a separator, and of anchors, tags, comments and quotes. */
+/** The cost of parsing follows the number of nodes, each of which needs a separator. */
 export function isInlineYaml(body: Uint8Array): boolean {
   if (body.length <= inlineYamlSeparatorsMax) return true;
   if (body.length > inlineYamlBytesMax) return false;
