@@ -162,6 +162,7 @@ export async function checkProcessContract(t: Test, runtime: NodeRuntime): Promi
   t.equal(await runtime.removeImage((await runtime.imageId(localImage)) ?? ""), false, "an image in use stays");
   await runtime.removeContainer(id);
   await runtime.removeSandbox(sandbox.id);
+  await t.rejects(runtime.connect(sandbox.id, 8080, new AbortController().signal), "a removed sandbox has no ports");
   t.same(await runtime.listPods(), []);
 }
 

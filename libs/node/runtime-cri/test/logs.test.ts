@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers";
 import t from "tap";
 import { defaultLogLimits, type LogOptions } from "@triarch/cri";
 import { rotateLog } from "../src/logs/log-files.ts";
+import { LogDecoder } from "../src/logs/log-lines.ts";
 import { logStream } from "../src/logs/log-reader.ts";
 
 const line = (second: number, content: string, kind = "stdout F"): string =>
@@ -26,6 +27,19 @@ t.test("options apply across the rotated and the current file", async (t) => {
     await read({ sinceMs: Date.parse("2026-01-01T00:00:03Z"), timestamps: true }),
     "2026-01-01T00:00:03.123456789Z three\n2026-01-01T00:00:04.123456789Z four\n",
   );
+});
+
+t.test("the output does not depend on where a chunk ends, and no chunk is changed", async (t) => {
+  const damaged = "\n \nx stdout\nx stdout F\nx stdin F a\n";
+  const log =
+    line(1, "a b", "stdout P") + line(2, "") + damaged + line(3, "c", "stderr F") + line(4, "d", "stdout F:x");
+  const bytes = Buffer.from(log);
+  for (let cut = 0; cut <= bytes.length; cut++) {
+    const decoder = new LogDecoder({ follow: false, timestamps: true });
+    const output = [bytes.subarray(0, cut), bytes.subarray(cut)].map((chunk) => decoder.push(chunk)).join("");
+    t.equal(output.replaceAll(/\S+:0(\d)\.\d+Z/g, "$1"), "1 a b\n3 c\n4 d\n");
+  }
+  t.equal(bytes.toString(), log);
 });
 
 t.test("a follower loses nothing at a rotation or an exit", async (t) => {

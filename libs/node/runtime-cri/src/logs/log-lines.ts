@@ -4,6 +4,8 @@ import type { LogOptions } from "@triarch/cri";
 export const newline = 0x0a;
 const space = 0x20;
 const partialTag = 0x50;
+const [stdout, stderr] = [Buffer.from("stdout "), Buffer.from("stderr ")];
+const streamBytes = stdout.length;
 /** Runtimes split lines at 8 or 16 KiB unless configured otherwise. A longer one is dropped. */
 const lineBytesMax = 16 * 1024 * 1024;
 
@@ -18,29 +20,46 @@ export class LogDecoder {
 
   /** @returns the output of the lines that this chunk completes */
   push(chunk: Buffer): Buffer {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const output: Buffer[] = [];
-    let start = 0;
+    // A line's output is never longer than the line, so it is moved to the front of this copy.
+    const bytes = Buffer.concat([this.#rest, chunk]);
+    let [start, outputEnd] = [0, 0];
     for (let end = bytes.indexOf(newline); end >= 0; end = bytes.indexOf(newline, start)) {
-      this.#decode(bytes.subarray(start, end + 1), output);
+      outputEnd = this.#decode(bytes, start, end, outputEnd);
       start = end + 1;
     }
     this.#rest = bytes.subarray(bytes.length - start > lineBytesMax ? bytes.length : start);
-    return Buffer.concat(output);
+    return bytes.subarray(0, outputEnd);
   }
 
-  /** A damaged line, as after a power cut, is skipped. */
-  #decode(line: Buffer, output: Buffer[]): void {
+  /** A damaged line, as after a power cut, is skipped. @param end the offset of its newline. @returns the output's new end */
+  #decode(bytes: Buffer, start: number, end: number, outputEnd: number): number {
     const { stream = "all", sinceMs, timestamps } = this.#options;
-    const timeEnd = line.indexOf(space);
-    const streamEnd = line.indexOf(space, timeEnd + 1);
-    const tagEnd = line.indexOf(space, streamEnd + 1);
-    if (timeEnd < 0 || streamEnd < 0 || tagEnd < 0) return;
-    const source = line.toString("latin1", timeEnd + 1, streamEnd);
-    if (stream === "all" ? source !== "stdout" && source !== "stderr" : source !== stream) return;
-    if (sinceMs !== undefined && Date.parse(line.toString("latin1", 0, timeEnd)) < sinceMs) return;
-    if (timestamps && !this.#continues) output.push(line.subarray(0, timeEnd + 1));
-    this.#continues = line[streamEnd + 1] === partialTag;
-    output.push(line.subarray(tagEnd + 1, this.#continues ? -1 : line.length));
+    const timeEnd = fieldEnd(bytes, start, end);
+    const tagStart = timeEnd + 1 + streamBytes;
+    const tagEnd = fieldEnd(bytes, tagStart, end);
+    if (tagEnd >= end) return outputEnd;
+    const isWanted =
+      (stream !== "stderr" && hasAt(bytes, timeEnd + 1, stdout)) ||
+      (stream !== "stdout" && hasAt(bytes, timeEnd + 1, stderr));
+    if (!isWanted) return outputEnd;
+    if (sinceMs !== undefined && Date.parse(bytes.toString("latin1", start, timeEnd)) < sinceMs) return outputEnd;
+    const timeBytes = timestamps && !this.#continues ? timeEnd + 1 - start : 0;
+    this.#continues = bytes[tagStart] === partialTag;
+    const contentEnd = this.#continues ? end : end + 1;
+    if (timeBytes > 0) bytes.copyWithin(outputEnd, start, timeEnd + 1);
+    bytes.copyWithin(outputEnd + timeBytes, tagEnd + 1, contentEnd);
+    return outputEnd + timeBytes + contentEnd - (tagEnd + 1);
   }
+}
+
+/** @returns the offset of the next space, or at least `end` */
+function fieldEnd(bytes: Buffer, start: number, end: number): number {
+  let at = start;
+  while (at < end && bytes[at] !== space) at++;
+  return at;
+}
+
+function hasAt(bytes: Buffer, start: number, field: Buffer): boolean {
+  for (let at = 0; at < streamBytes; at++) if (bytes[start + at] !== field[at]) return false;
+  return true;
 }

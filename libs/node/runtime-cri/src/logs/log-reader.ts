@@ -7,7 +7,8 @@ import type { LogOptions } from "@triarch/cri";
 import { logFilesOf } from "./log-files.ts";
 import { LogDecoder, newline } from "./log-lines.ts";
 
-const chunkBytes = 64 * 1024;
+const chunkBytes = 256 * 1024;
+const tailStepBytes = 32 * 1024;
 const pollMs = 100;
 
 interface Cursor {
@@ -76,8 +77,8 @@ async function seekToTail(files: readonly Cursor[], lines: number): Promise<void
   let left = lines;
   for (const file of files.toReversed()) {
     if (left < 0) file.offset = file.sizeBytes;
-    for (let end = file.sizeBytes; end > 0 && left >= 0; end -= chunkBytes) {
-      const start = Math.max(0, end - chunkBytes);
+    for (let end = file.sizeBytes; end > 0 && left >= 0; end -= tailStepBytes) {
+      const start = Math.max(0, end - tailStepBytes);
       const chunk = await readAt(file, start, end - start);
       for (let at = chunk.length - 1; at >= 0 && left >= 0; at -= 1) {
         if (chunk[at] !== newline) continue;

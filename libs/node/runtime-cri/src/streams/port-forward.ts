@@ -6,7 +6,7 @@ import { finished } from "node:stream/promises";
 import { connectInPod } from "@triarch/cri";
 import { ConnectFailure } from "@triarch/streaming";
 import type { Connection } from "../api/connection.ts";
-import { namespaceModes } from "../api/messages.ts";
+import { namespaceModes, sandboxStates } from "../api/messages.ts";
 import { cri } from "../api/methods.ts";
 import { openSession, textOf } from "./spdy-session.ts";
 
@@ -31,7 +31,8 @@ export async function connectToPort(
 
 async function networkNamespaceOf(runtime: Connection, id: string, signal: AbortSignal): Promise<string | undefined> {
   const { status, info } = await runtime.call(cri.sandboxStatus, { id, verbose: true }, { signal });
-  if (status?.linux?.namespaces?.options?.network === namespaceModes.node) return "/proc/self/ns/net";
+  if (status?.state !== sandboxStates.ready) throw new Error("the pod is not running");
+  if (status.linux?.namespaces?.options?.network === namespaceModes.node) return "/proc/self/ns/net";
   const { runtimeSpec } = JSON.parse(info["info"] ?? "{}") as SandboxInfo;
   return runtimeSpec?.linux?.namespaces?.find(({ type }) => type === "network")?.path;
 }
