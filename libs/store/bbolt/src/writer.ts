@@ -29,10 +29,14 @@ const keyBytesMax = 32_768;
 /** Pages are emitted in chunks of about this size. */
 const chunkBytes = 256 * 1024;
 
+export interface RowBatch {
+  readonly rows: readonly Row[];
+}
+
 export interface BucketSource {
   readonly name: string;
-  /** Called twice. It must yield the same rows, in strictly ascending key order, both times. */
-  rows(): Iterable<Row> | AsyncIterable<Row>;
+  /** Called twice. It must yield the same rows, in strictly ascending key order, both times. A row costs less in a batch. */
+  rows(): Iterable<Row> | AsyncIterable<Row | RowBatch>;
 }
 
 export interface SnapshotPlan {
@@ -53,9 +57,11 @@ export async function planSnapshot(buckets: readonly BucketSource[]): Promise<Sn
   for (const source of sorted) {
     const leaves: PageSlot[] = [];
     const firstLeafPage = nextPage;
-    for await (const leaf of packLeaves(source)) {
-      leaves.push({ page: nextPage, firstKey: leaf.rows[0]?.[0] ?? new Uint8Array(0) });
-      nextPage += pagesOf(leaf.bytes);
+    for await (const packed of packLeaves(source)) {
+      for (const leaf of packed) {
+        leaves.push({ page: nextPage, firstKey: leaf.rows[0]?.[0] ?? new Uint8Array(0) });
+        nextPage += pagesOf(leaf.bytes);
+      }
     }
     const levels: PageSlot[][] = [];
     let level = leaves;
@@ -104,9 +110,11 @@ async function* emit(
   writeMeta(out.next(defaultPageSize), end, 0n);
   for (const plan of plans) {
     assert(plan.rootPage === 0 || out.nextId === plan.firstLeafPage, "the second pass saw other rows than the first");
-    for await (const leaf of packLeaves(plan.source)) {
-      if (!out.fits(leaf.bytes)) yield out.flush();
-      writeLeaf(out.next(leaf.bytes), leaf.rows, 0);
+    for await (const packed of packLeaves(plan.source)) {
+      for (const leaf of packed) {
+        if (!out.fits(leaf.bytes)) yield out.flush();
+        writeLeaf(out.next(leaf.bytes), leaf.rows, 0);
+      }
     }
     for (const group of plan.levels.values().flatMap(packBranches)) {
       if (!out.fits(group.bytes)) yield out.flush();
@@ -157,35 +165,43 @@ class PageWriter {
   }
 }
 
+interface Leaf {
+  readonly rows: Row[];
+  bytes: number;
+}
+
 /** Packs a bucket's rows into leaves of one page each. A larger row gets its own leaf, with overflow pages. */
-async function* packLeaves(
-  source: BucketSource,
-): AsyncGenerator<{ readonly rows: readonly Row[]; readonly bytes: number }> {
-  let rows: Row[] = [];
-  let bytes = pageHeaderBytes;
+async function* packLeaves(source: BucketSource): AsyncGenerator<readonly Leaf[]> {
+  let leaf: Leaf = { rows: [], bytes: pageHeaderBytes };
+  let full: Leaf[] = [];
   let previous: Uint8Array | undefined;
-  for await (const row of source.rows()) {
-    const [key, value] = row;
-    if (key.length === 0 || key.length > keyBytesMax) {
-      throw new BboltError(
-        "badInput",
-        `bucket ${source.name}: a key of ${key.length} bytes (1 to ${keyBytesMax} are allowed)`,
-      );
+  for await (const read of source.rows()) {
+    for (const row of "rows" in read ? read.rows : [read]) {
+      checkKey(source.name, row[0], previous);
+      previous = row[0];
+      const rowBytes = elementBytes + row[0].length + row[1].length;
+      if (leaf.rows.length > 0 && leaf.bytes + rowBytes > defaultPageSize) {
+        full.push(leaf);
+        leaf = { rows: [], bytes: pageHeaderBytes };
+      }
+      leaf.rows.push(row);
+      leaf.bytes += rowBytes;
     }
-    if (previous !== undefined && compareBytes(previous, key) >= 0) {
-      throw new BboltError("badInput", `bucket ${source.name}: rows are not in ascending order`);
-    }
-    previous = key;
-    const rowBytes = elementBytes + key.length + value.length;
-    if (rows.length > 0 && bytes + rowBytes > defaultPageSize) {
-      yield { rows, bytes };
-      rows = [];
-      bytes = pageHeaderBytes;
-    }
-    rows.push(row);
-    bytes += rowBytes;
+    if (full.length === 0) continue;
+    yield full;
+    full = [];
   }
-  if (rows.length > 0) yield { rows, bytes };
+  if (leaf.rows.length > 0) yield [leaf];
+}
+
+function checkKey(bucket: string, key: Uint8Array, previous: Uint8Array | undefined): void {
+  if (key.length === 0 || key.length > keyBytesMax)
+    throw new BboltError(
+      "badInput",
+      `bucket ${bucket}: a key of ${key.length} bytes (1 to ${keyBytesMax} are allowed)`,
+    );
+  if (previous !== undefined && compareBytes(previous, key) >= 0)
+    throw new BboltError("badInput", `bucket ${bucket}: rows are not in ascending order`);
 }
 
 function* packBranches(

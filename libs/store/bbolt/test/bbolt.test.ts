@@ -130,3 +130,12 @@ t.test("a real cluster's snapshot is read whole", async (t) => {
   const status = await snapshotStatus(bytesSource(readFileSync(recorded)), createHash("sha256"));
   t.ok(status.revision > 250 && status.totalKeys > 257, JSON.stringify(status));
 });
+
+t.test("rows in batches give the same file", async (t) => {
+  const rows = manyRows(500);
+  const batches = async function* () {
+    for (let at = 0; at < rows.length; at += 37) yield* [{ rows: rows.slice(at, at + 37) }, { rows: [] }];
+  };
+  const batched = await fileOf([{ name: "key", rows: batches }]);
+  t.equal(Buffer.compare(batched, await fileOf([bucket("key", rows)])), 0);
+});

@@ -4,8 +4,8 @@ import { serverStream, unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
-/** Bytes of a snapshot per message. */
-const snapshotBlobBytes = 32 * 1024;
+/** Bytes of a snapshot per message. With etcd's 32 KiB, the stream would wait for its socket eight times as often. */
+const snapshotBlobBytes = 256 * 1024;
 /** The storage version reported with a snapshot. */
 const storageVersion = "3.6.0";
 

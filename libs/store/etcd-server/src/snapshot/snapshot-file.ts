@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { compareBytes, utf8 } from "@triarch/base";
-import { planSnapshot, type BucketSource } from "@triarch/bbolt";
+import { planSnapshot, type BucketSource, type RowBatch } from "@triarch/bbolt";
 import type { Pause } from "@triarch/mvcc";
 import type { ConfState } from "@triarch/raft";
 import { buckets, metaKeys, type Bucket, type LevelSnapshot } from "@triarch/store-level";
@@ -22,7 +22,7 @@ export async function snapshotFile(
   try {
     const meta = await metaRows(snapshot, about.confState);
     const sources = buckets.map((name): BucketSource => {
-      return { name, rows: name === "meta" ? () => meta : () => rowByRow(snapshot, name, about.pause) };
+      return { name, rows: name === "meta" ? () => meta : () => batchesOf(snapshot, name, about.pause) };
     });
     const plan = await planSnapshot(sources);
     const chunks = closingAfter(plan.chunks(createHash("sha256")), () => snapshot.close());
@@ -33,9 +33,9 @@ export async function snapshotFile(
   }
 }
 
-async function* rowByRow(snapshot: LevelSnapshot, bucket: Bucket, pause: Pause): AsyncGenerator<FileRow> {
+async function* batchesOf(snapshot: LevelSnapshot, bucket: Bucket, pause: Pause): AsyncGenerator<RowBatch> {
   for await (const rows of snapshot.rows(bucket)) {
-    for (const { key, value } of rows) yield [key, value];
+    yield { rows: rows.map(({ key, value }): FileRow => [key, value]) };
     await pause();
   }
 }
