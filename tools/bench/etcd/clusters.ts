@@ -34,8 +34,8 @@ const onLoopback: Placement = { hosts: [1, 2, 3].map(() => ({ address: "127.0.0.
 
 const statusPath = "/etcdserverpb.Maintenance/Status";
 const settleTimeoutMs = 60_000;
-/** The young generation is as large as that of a server's store thread. */
-const flags = ["--max-semi-space-size=8"];
+/** The young generation of a server's store thread. */
+const flags = ["--max-semi-space-size=2", "--no-parallel-scavenge", "--disable-warning=ExperimentalWarning"];
 const top = join(import.meta.dirname, "../../..");
 const bundleDir = join(top, "node_modules/.cache/bench");
 

@@ -2,10 +2,11 @@
 // configuration.
 import { startEtcdGrpc } from "@triarch/etcd-grpc";
 import { systemPlatform as platform } from "@triarch/platform";
-import { createLogger, createRegistry } from "@triarch/telemetry";
+import { createLogger, createRegistry, manageThreadMemory } from "@triarch/telemetry";
 import type { MemberConfig } from "./clusters.ts";
 import { startStore } from "../../../libs/store/etcd-server/test/start-store.ts";
 
+manageThreadMemory();
 const config = JSON.parse(process.argv[2] ?? "") as MemberConfig;
 const logger = createLogger({ component: "store", levels: "warn" }, { platform });
 const store = await startStore({

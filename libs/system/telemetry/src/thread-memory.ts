@@ -1,8 +1,10 @@
 // Keeps a thread's memory close to its live data, and gives back that of a start or a burst. It sets no flag of V8 for
 // this, because a thread cannot have flags of its own, and most flags invalidate the cached code of Node and the bundle.
+import { subscribe } from "node:diagnostics_channel";
 import { flushCompileCache } from "node:module";
 import { isMainThread } from "node:worker_threads";
 import { glibcAllocator } from "./allocator.ts";
+import { BufferSweeper } from "./buffer-sweeper.ts";
 import { CollectionSchedule, type HeapSample } from "./collection-schedule.ts";
 import { exposedGc } from "./exposed-gc.ts";
 
@@ -19,12 +21,20 @@ const trimmedBytesMax = 400 * 2 ** 20;
  */
 const bufferPoolBytes = 16 * 1024;
 
+const sweeper = new BufferSweeper({
+  bufferBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().external_memory,
+  collectYoung,
+  onNextTurn: (callback) => void setImmediate(callback).unref(),
+});
+
 let isManaged = false;
+let collect: NodeJS.GCFunction | undefined;
 
 /** Call it on each thread that runs for long. Further calls do nothing. */
 export function manageThreadMemory(): void {
   if (isManaged) return;
   manageHeap();
+  for (const channel of ["net.client.socket", "net.server.socket"]) subscribe(channel, sweeper.expectTransfer);
   if (isMainThread) void trimRegularly();
 }
 
@@ -43,9 +53,9 @@ export function limitYoungGenerationFlagToThisThread(): void {
 
 async function collectWhenDue(): Promise<void> {
   const schedule = new CollectionSchedule();
-  let collect: NodeJS.GCFunction | undefined;
   for (let isIdle = true; ;) {
     isIdle = await isIdleFor(isIdle ? idleSampleMs : busySampleMs);
+    if (!isIdle) sweeper.expectTransfer();
     const { youngBytes, ...sizes } = heapSizes();
     if (schedule.isDue({ ...sizes, atMs: performance.now(), isIdle })) {
       await collectIncrementally();
@@ -53,10 +63,14 @@ async function collectWhenDue(): Promise<void> {
       schedule.isDue({ ...heapSizes(), atMs: performance.now(), isIdle });
     } else if (isIdle && youngBytes > smallYoungBytes) {
       // V8 learns that a thread is idle only when it collects, and filling a grown young generation takes minutes.
-      collect ??= exposedGc();
-      collect?.({ type: "minor" });
+      collectYoung();
     }
   }
+}
+
+function collectYoung(): void {
+  collect ??= exposedGc();
+  collect?.({ type: "minor" });
 }
 
 /** Also under load, because each thread's arena would keep its own peak. */
