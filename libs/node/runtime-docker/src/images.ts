@@ -1,9 +1,9 @@
 // Pulls, inspects, extracts and removes images.
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { addAbortSignal, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { digestAlias, imageNames, isDigestAlias, type ImageInfo, type PullOptions } from "@triarch/cri";
+import { systemPlatform } from "@triarch/platform";
 import { jsonLines, statusCodeOf, unlessMissing, type Engine } from "./engine.ts";
 import { labelNames, type Labels } from "./labels.ts";
 
@@ -137,7 +137,7 @@ export async function extractImage(
     const archive = await engine.stream("export container", `/containers/${id}/export`, {});
     const signal = AbortSignal.any([cancel, AbortSignal.timeout(extractTimeoutMs)]);
     const args = ["-x", "--numeric-owner", "--anchored", "--exclude=dev/*", "--exclude=.dockerenv", "-C", directory];
-    const tar = spawn("tar", args, { stdio: ["pipe", "ignore", "pipe"], signal });
+    const tar = systemPlatform.programs.spawn("tar", args, { stdio: ["pipe", "ignore", "pipe"], signal });
     let problem = "";
     tar.stderr.on("data", (chunk: Buffer) => (problem = (problem + chunk.toString()).slice(-500)));
     const [copied] = await Promise.allSettled([pipeline(archive, tar.stdin, { signal }), once(tar, "close")]);

@@ -9,6 +9,7 @@ import {
   type MessagePort,
   type WorkerOptions,
 } from "node:worker_threads";
+import { spawnProgram } from "./spawn.ts";
 
 type Stream = NodeJS.WritableStream & Pick<NodeJS.WriteStream, "isTTY" | "columns"> & { readonly fd: number };
 type Identity = Pick<NodeJS.Process, "pid" | "env" | "argv" | "getuid">;
@@ -60,11 +61,7 @@ export interface Threads {
 
 export const systemOs: OperatingSystem = os;
 
-export const systemPrograms: Programs = {
-  get spawn() {
-    return process.getBuiltinModule("node:child_process").spawn;
-  },
-};
+export const systemPrograms: Programs = { spawn: spawnProgram };
 
 export const systemThreads: Threads = {
   start: (module, options) => new Worker(module, options),

@@ -1,6 +1,5 @@
 // Each fault is held by a process of its own (`triarch hold-fault`), which heals it when its standard input closes.
 // So a fault is healed even if the drill is killed.
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { watchdogsOf } from "@triarch/machine";
@@ -21,7 +20,9 @@ const holdMsMax = 300_000;
 /** Injects a fault into a process of the supervisor of `dataDir`. */
 export async function injectFault(dataDir: string, request: FaultRequest): Promise<ActiveFault> {
   const [file, ...args] = ownProgram();
-  const holder = spawn(file, [...args, "hold-fault", dataDir, JSON.stringify(request)], { detached: true });
+  const holder = systemPlatform.programs.spawn(file, [...args, "hold-fault", dataDir, JSON.stringify(request)], {
+    detached: true,
+  });
   const exited = Promise.all([text(holder.stderr), once(holder, "exit")]).then(([stderr]) => {
     if (holder.exitCode !== 0) throw new Error(`${request.fault.kind} of ${request.process} failed: ${stderr.trim()}`);
   });

@@ -1,4 +1,5 @@
 // Starts one run of a component, as a child process or as a thread of the supervisor.
+import { messageOf } from "@triarch/base";
 import type { Platform } from "@triarch/platform";
 import type { ProcessSpec } from "./process-spec.ts";
 
@@ -16,8 +17,15 @@ export interface Run {
 
 /** Output is appended to `logFile`, or goes to the supervisor's standard error if the file cannot be opened. */
 export function launch(platform: Platform, spec: ProcessSpec, logFile: string): Run {
-  const start = (log: number): Run =>
-    spec.thread === true ? startThread(platform, spec, log) : startProcess(platform, spec, log);
+  const start = (log: number): Run => {
+    try {
+      return spec.thread === true ? startThread(platform, spec, log) : startProcess(platform, spec, log);
+    } catch (error) {
+      // Node throws some failures, such as a lack of memory, and emits the others.
+      const exited = Promise.resolve(`could not start: ${messageOf(error)}`);
+      return { pid: undefined, exited, requestStop: () => undefined, kill: () => undefined };
+    }
+  };
   let log: number;
   try {
     log = platform.files.openSync(logFile, "a", 0o600);
