@@ -2,7 +2,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { createCa, issueCertificate } from "@triarch/pki";
@@ -54,17 +54,24 @@ async function medianSyncMs(file: string): Promise<number> {
   }
 }
 
-async function medianRoundTripMs(dir: string): Promise<number> {
+/** Writes a new CA's certificate, and one for servers on loopback with its key. */
+export async function writeLoopbackCredentials(dir: string): Promise<Readonly<Record<"ca" | "cert" | "key", string>>> {
   const validity = { nowMs: Date.now(), validityDays: 1 };
   const ca = await createCa({ commonName: "bench CA", ...validity });
   const subject = { commonName: "bench", ipAddresses: ["127.0.0.1"] };
   const pair = await issueCertificate(ca, { ...subject, usages: ["server"], ...validity });
-  const files = { cert: join(dir, "tls.crt"), key: join(dir, "tls.key") };
+  const files = { ca: join(dir, "ca.crt"), cert: join(dir, "tls.crt"), key: join(dir, "tls.key") };
+  await writeFile(files.ca, ca.certificatePem);
   await writeFile(files.cert, pair.certificatePem);
   await writeFile(files.key, pair.keyPem, { mode: 0o600 });
+  return files;
+}
+
+async function medianRoundTripMs(dir: string): Promise<number> {
+  const files = await writeLoopbackCredentials(dir);
   await using servers = await startBareServers("echo", files);
   const port = Number(new URL(servers.urls[0] ?? "").port);
-  const socket = connect({ host: "127.0.0.1", port, ca: ca.certificatePem }).setNoDelay(true);
+  const socket = connect({ host: "127.0.0.1", port, ca: await readFile(files.ca) }).setNoDelay(true);
   try {
     const record = Buffer.alloc(recordBytes, 1);
     return await medianMs(async () => {

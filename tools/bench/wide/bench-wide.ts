@@ -1,25 +1,27 @@
 // Many different operations beside Kubernetes, etcd and CoreDNS, each on a small and on a large cluster. The other benchmarks
 // repeat a few requests until their code is compiled, which hides what a user of a small cluster waits for.
-import { mkdtempDisposable, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { readKubeconfig, renderKubeconfig } from "@triarch/client";
+import { readKubeconfig, renderKubeconfig, type ClusterAccess } from "@triarch/client";
 import { systemPlatform as platform } from "@triarch/platform";
 import { ensureClientPrograms } from "../../test/client-programs.ts";
 import { startKubernetes, startTriarch, type StartControlPlane } from "../controllers/control-planes.ts";
 import { BenchCluster } from "../etcd/clusters.ts";
 import { progress } from "../figures.ts";
+import { writeLoopbackCredentials } from "../peers/floors.ts";
 import { thisCheckout } from "../servers.ts";
 import { ApiClient } from "./api-client.ts";
 import { controllerOperations } from "./controller-operations.ts";
 import { dnsOperations, type DnsSide } from "./dns-operations.ts";
 import { startDnsSides } from "./dns-sides.ts";
-import { measure, type MeasureOptions } from "./measure.ts";
+import { measure, type MeasureOptions, type Sides } from "./measure.ts";
 import { scales, type ApiSide, type Operation, type Scale, type Side } from "./operation.ts";
 import { populate } from "./population.ts";
 import { programOperations } from "./program-operations.ts";
 import { readOperations } from "./read-operations.ts";
+import { startReplay } from "./replay.ts";
 import { startOperations, startSideOf, type StartSide } from "./start-operations.ts";
 import { streamOperations, type StreamSide } from "./stream-operations.ts";
 import { startStreamSides } from "./stream-sides.ts";
@@ -68,7 +70,8 @@ async function measureApi(
   const peer = await startApiSides(resources, startKubernetes, scale);
   const ours = await startApiSides(resources, startTriarch, scale);
   await delay(settleMs);
-  const rows = await measure(operations, { ours: ours.api, peer: peer.api }, options);
+  const bare = await startBareApi(resources, ours.apiUrl, ours.start);
+  const rows = await measure(operations, { ours: ours.api, peer: peer.api, bare }, options);
   // A restart would disturb the other operations. A silence before it changes nothing.
   return [...rows, ...(await measure(starts, { ours: ours.start, peer: peer.start }, { ...options, silenceMs: 0 }))];
 }
@@ -78,23 +81,41 @@ async function startApiSides(
   resources: AsyncDisposableStack,
   start: StartControlPlane,
   scale: Scale,
-): Promise<{ api: ApiSide; start: StartSide }> {
+): Promise<{ api: ApiSide; apiUrl: string; start: StartSide }> {
   const plane = await start(resources, { withScheduler: false });
   if (plane === undefined) throw new Error(missingPeers);
   const access = await readKubeconfig(plane.kubeconfig, () => undefined, { platform });
+  const { apiUrl } = plane;
+  const api = await apiSideAt(resources, apiUrl, access, { scale, pids: Object.values(plane.pids).flat() });
+  progress(`filling ${apiUrl} ×${scale}`);
+  await populate(api.api, scale);
+  return { api, apiUrl, start: startSideOf(scale, plane.lastServer, access) };
+}
+
+async function startBareApi(
+  resources: AsyncDisposableStack,
+  url: string,
+  { scale, access }: { readonly scale: Scale; readonly access: ClusterAccess },
+): Promise<NonNullable<Sides<ApiSide>["bare"]>> {
+  const files = await writeLoopbackCredentials(await newFolder(resources));
+  const tls = { ca: access.caPem, cert: access.clientCertificatePem, key: access.clientKeyPem };
+  const replay = await startReplay(resources, { protocol: "http2", files, upstream: { url, tls } });
+  const trusting = { ...access, caPem: await readFile(files.ca, "utf8") };
+  const side = await apiSideAt(resources, `https://127.0.0.1:${replay.port}`, trusting, { scale, pids: [replay.pid] });
+  return { replay, side };
+}
+
+async function apiSideAt(
+  resources: AsyncDisposableStack,
+  url: string,
+  access: ClusterAccess,
+  side: Side,
+): Promise<ApiSide> {
   const folder = await newFolder(resources);
   const kubeconfig = join(folder, "kubeconfig");
-  await writeFile(kubeconfig, renderKubeconfig({ cluster: "bench", user: "admin" }, plane.apiUrl, access), {
-    mode: 0o600,
-  });
-  const api = resources.use(new ApiClient(plane.apiUrl, access));
-  progress(`filling ${plane.apiUrl} ×${scale}`);
-  await populate(api, scale);
-  const pids = Object.values(plane.pids).flat();
-  return {
-    api: { scale, api, kubeconfig, folder, pids, receivedBytes: () => api.receivedBytes },
-    start: startSideOf(scale, plane.lastServer, access),
-  };
+  await writeFile(kubeconfig, renderKubeconfig({ cluster: "bench", user: "admin" }, url, access), { mode: 0o600 });
+  const api = resources.use(new ApiClient(url, access));
+  return { ...side, api, kubeconfig, folder, receivedBytes: () => api.receivedBytes };
 }
 
 async function measureStreams(
@@ -124,8 +145,12 @@ async function measureStore(
     return side;
   };
   const peer = await sideOf(await BenchCluster.etcd(folder, storeBasePort + 100));
-  const ours = await sideOf(await BenchCluster.ours(folder, storeBasePort));
-  return await measure(operations, { ours, peer }, options);
+  const cluster = await BenchCluster.ours(folder, storeBasePort);
+  const ours = await sideOf(cluster);
+  const { files, tls, urls } = cluster;
+  const replay = await startReplay(resources, { protocol: "http2", files, upstream: { url: urls[0] ?? "", tls } });
+  const side = { ...ours, cluster: { files, urls: [`https://127.0.0.1:${replay.port}`] }, pids: [replay.pid] };
+  return await measure(operations, { ours, peer, bare: { replay, side } }, options);
 }
 
 async function measureDns(

@@ -13,9 +13,11 @@ import { freeBasePort, startServers, thisCheckout } from "../servers.ts";
 import { ApiClient } from "./api-client.ts";
 import { DnsClient, type DnsSide, readyName } from "./dns-operations.ts";
 import type { DnsConfig } from "./dns-server.ts";
+import type { Sides } from "./measure.ts";
 import { service } from "./objects.ts";
 import type { Scale } from "./operation.ts";
 import { createMany, createNamespace, namespace, pathOf } from "./population.ts";
+import { startReplay } from "./replay.ts";
 
 const ports = { ours: 23_653, peer: 23_654 };
 const startAttemptsMax = 100;
@@ -26,7 +28,7 @@ export async function startDnsSides(
   resources: AsyncDisposableStack,
   folder: string,
   scale: Scale,
-): Promise<{ readonly ours: DnsSide; readonly peer: DnsSide }> {
+): Promise<Sides<DnsSide>> {
   const upstreamPort = await startUpstream(resources);
   const servers = await startServers(await freeBasePort([24_100, 24_400, 24_700]), ["--masters", "1"]);
   resources.defer(() => servers.close());
@@ -52,7 +54,10 @@ export async function startDnsSides(
     for (let attempt = 0; attempt < startAttemptsMax && !(await isReady()); attempt++) await delay(100);
     return { scale, client, pids: [child.pid ?? 0], receivedBytes: () => client.receivedBytes };
   };
+  const replay = await startReplay(resources, { protocol: "dns", upstreamPort: ports.ours });
+  const client = resources.use(new DnsClient(replay.port));
   return {
+    bare: { replay, side: { scale, client, pids: [replay.pid], receivedBytes: () => client.receivedBytes } },
     ours: await start(ports.ours, [process.execPath, "--max-semi-space-size=4", "dns-server.js", "dns.json"]),
     peer: await start(ports.peer, ["coredns"]),
   };

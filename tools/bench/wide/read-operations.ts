@@ -89,7 +89,8 @@ const fanOut: Operation<ApiSide> = {
     const watches = await Promise.all(Array.from({ length: 8 * side.scale }, () => side.api.watch(call)));
     return async () => {
       using opened = new DisposableStack();
-      const seen = watches.map((watch) => opened.use(watch).sees("MODIFIED"));
+      // The last container's status is near the end of the event, which Kubernetes sends in several frames.
+      const seen = watches.map((watch) => opened.use(watch).sees("containerd://", 2));
       await Promise.all([touchPod(side, number, "pod-3"), ...seen]);
     };
   },

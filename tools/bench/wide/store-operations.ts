@@ -5,14 +5,14 @@ import type { BenchCluster } from "../etcd/clusters.ts";
 import type { Operation, Scale, Side } from "./operation.ts";
 
 export interface StoreSide extends Side {
-  readonly cluster: BenchCluster;
+  readonly cluster: Pick<BenchCluster, "urls" | "files">;
   readonly folder: string;
 }
 
 const timeoutMs = 300_000;
 const rangeKeys = 50;
 
-function connectionFlags({ urls, files }: BenchCluster, endpoints = urls): string[] {
+function connectionFlags({ urls, files }: StoreSide["cluster"], endpoints = urls): string[] {
   return [`--endpoints=${endpoints.join()}`, `--cacert=${files.ca}`, `--cert=${files.cert}`, `--key=${files.key}`];
 }
 

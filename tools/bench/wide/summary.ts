@@ -16,6 +16,8 @@ export interface Row {
   readonly scale: number;
   readonly ours: Figures;
   readonly peer: Figures;
+  /** Only of a slow row; see `replay.ts`. */
+  readonly floor?: Pick<Figures, "wallMs" | "cpuMs">;
 }
 
 const slowRatio = 0.9;
@@ -28,6 +30,10 @@ function ratioOf({ ours, peer }: Row, figure: keyof Figures): number {
 
 export function meanOf(rows: readonly Row[], figure: keyof Figures): number {
   return ratioInterval(rows.map((row) => ratioOf(row, figure))).ratio;
+}
+
+export function isSlow(row: Row): boolean {
+  return Math.min(ratioOf(row, "wallMs"), ratioOf(row, "cpuMs")) < slowRatio;
 }
 
 /** The rows that miss each target. */
@@ -51,9 +57,10 @@ export function report(rows: readonly Row[]): string {
       `${row.name} ×${row.scale}`,
       ...figures.flatMap((figure) => [short(row.ours[figure]), ratioOf(row, figure).toFixed(2)]),
       ...(row.ours.bytes === 0 ? ["", ""] : [short(row.ours.bytes), ratioOf(row, "bytes").toFixed(2)]),
+      ...(row.floor === undefined ? [] : [short(row.floor.wallMs), short(row.floor.cpuMs)]),
     ]);
   const means = ["geometric mean", ...figures.flatMap((figure) => ["", meanOf(rows, figure).toFixed(2)])];
   const head = ["", ...["ms", "CPU, ms", "first, ms", "after silence, ms", "bytes"].flatMap((name) => [name, "ratio"])];
   const misses = Object.entries(missesOf(rows)).map(([name, { length }]) => `${name}: ${length} of ${rows.length}`);
-  return [table(head, [...cells, means]), "", ...misses].join("\n");
+  return [table([...head, "floor, ms", "its CPU, ms"], [...cells, means]), "", ...misses].join("\n");
 }
