@@ -48,7 +48,15 @@ spec:
   ports: [{port: 8080, nodePort: ${portOf(name)}}]`;
 
 const claimSpec = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}";
-const manifest = `
+const apart = "{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}";
+/** A pod that must stay apart from the others can run on no second node, so its volume gets no standby. */
+const antiAffinities = {
+  required: `requiredDuringSchedulingIgnoredDuringExecution: [${apart}]`,
+  preferred: `preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: ${apart}}]`,
+};
+type Spread = keyof typeof antiAffinities;
+
+const manifestOf = (spread: Spread): string => `
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
@@ -57,8 +65,7 @@ spec:
   volumeClaimTemplates: [{metadata: {name: data}, spec: ${claimSpec}}]${podsOf("db", "")}
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-          - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}
+          ${antiAffinities[spread]}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -78,9 +85,9 @@ export interface Ledger {
   readonly entries: readonly string[];
 }
 
-export async function deployLedgers(host: LabHost, namespace: string): Promise<void> {
+export async function deployLedgers(host: LabHost, namespace: string, spread: Spread = "required"): Promise<void> {
   await host.kubectl("create", "namespace", namespace);
-  const variables = { KUBECONFIG: `${dataDir}/kubeconfig`, MANIFEST: manifest };
+  const variables = { KUBECONFIG: `${dataDir}/kubeconfig`, MANIFEST: manifestOf(spread) };
   await host.run(`kubectl -n ${namespace} apply -f - <<<"$MANIFEST"`, variables);
 }
 

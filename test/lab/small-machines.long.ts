@@ -18,9 +18,11 @@ import type { LabHost } from "./lab-host.ts";
 import { deployLedgers } from "./ledgers.ts";
 
 const mib = 2 ** 20;
-const limitMib = Number.parseInt(fromGuide("600 MiB"));
+const limitMib = Number.parseInt(fromGuide("750 MiB"));
 const minutes = Number(process.env["BUSY_MINUTES"] ?? 30);
 const reportEveryMinutes = 10;
+/** Three intervals of the saves. */
+const savedAgeMsMax = 15 * 60_000;
 const timeout = (minutes + 25) * 60_000;
 
 async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoint: string): Promise<void> {
@@ -40,7 +42,7 @@ async function install([s1, ...others]: readonly [LabHost, ...LabHost[]], endpoi
 /** Four claims with standbys, which are saved twelve times as often as by default. */
 async function deployVolumes(server: LabHost): Promise<void> {
   await server.kubectl("annotate", "storageclass", "--all", "triarch.dev/backup-every=5m");
-  await deployLedgers(server, "shop");
+  await deployLedgers(server, "shop", "preferred");
   await server.kubectl("-n", "shop", "rollout", "status", "statefulset/db", "--timeout=5m");
 }
 
@@ -111,7 +113,9 @@ t.test(
     ]);
     t.comment(`${tenants.trim()} tenants in ${minutes} minutes`);
     t.comment("%s", await s1.triarch("volume", "list"));
-    t.match(await s1.status(), { volumes: { claimCount: 4, restorableCount: 4 } }, "every claim has a saved copy");
+    const { volumes } = await s1.status();
+    t.match(volumes, { claimCount: 4, restorableCount: 4 }, "every claim has a saved copy");
+    t.ok(Date.now() - (volumes?.oldestAtMs ?? 0) < savedAgeMsMax, "the saves have gone on until the end");
     const running = await report("after the work");
     const ended = pids.filter((pid) => !running.includes(pid));
     t.same(ended, [], "no process has restarted");

@@ -29,7 +29,7 @@ export async function startSeaweed(folder: string, address = "127.0.0.1", enter:
   await writeFile(join(folder, "s3.json"), JSON.stringify({ identities: [identity] }));
   const port = await freePort();
   const args =
-    `server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 -s3 -s3.config=s3.json -s3.ip.bind=${address} -s3.port.iceberg=0 -s3.port=${port} -s3.port.grpc=${await freePort()}`.split(
+    `server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=256 -volume.minFreeSpace=0 -s3 -s3.config=s3.json -s3.ip.bind=${address} -s3.port.iceberg=0 -s3.port=${port} -s3.port.grpc=${await freePort()}`.split(
       " ",
     );
   for (const part of ["master", "volume", "filer"])
