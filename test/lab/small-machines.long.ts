@@ -113,7 +113,7 @@ t.test(
     ]);
     t.comment(`${tenants.trim()} tenants in ${minutes} minutes`);
     t.comment("%s", await s1.triarch("volume", "list"));
-    const { volumes } = await s1.status();
+    const { volumes } = (await s1.status()) as { volumes?: { oldestAtMs?: number } };
     t.match(volumes, { claimCount: 4, restorableCount: 4 }, "every claim has a saved copy");
     t.ok(Date.now() - (volumes?.oldestAtMs ?? 0) < savedAgeMsMax, "the saves have gone on until the end");
     const running = await report("after the work");
