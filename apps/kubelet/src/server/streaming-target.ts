@@ -22,7 +22,7 @@ const knownSandboxesMax = 256;
 export class PodStreams implements StreamingTarget {
   readonly #pods: Pick<PodManager, "find">;
   readonly #runtime: ContainerRuntime;
-  /** By pod uid. Finding one takes several calls of the runtime, which is longer than the connection itself. */
+  /** By pod uid. Finding one takes several calls of the runtime. */
   readonly #knownSandboxes = new BoundedMap<string, string>(knownSandboxesMax);
 
   constructor(parts: { readonly pods: Pick<PodManager, "find">; readonly runtime: ContainerRuntime }) {

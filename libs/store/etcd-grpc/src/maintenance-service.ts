@@ -4,7 +4,7 @@ import { serverStream, unary, type Method } from "./grpc-server.ts";
 import type { Service } from "./services.ts";
 import { GrpcError, grpcCodes } from "./status.ts";
 
-/** Bytes of a snapshot per message. With etcd's 32 KiB, the stream would wait for its socket eight times as often. */
+/** Bytes of a snapshot per message: a whole chunk of the writer, where etcd sends 32 KiB. */
 const snapshotBlobBytes = 256 * 1024;
 /** The storage version reported with a snapshot. */
 const storageVersion = "3.6.0";

@@ -1,7 +1,7 @@
 // Frees the buffers of a transfer while they are young. A thread that mostly passes bytes on allocates little on its
 // heap, so V8 seldom collects the young generation, and instead marks the whole heap for every 64 MiB of dead buffers.
 
-/** With less, the buffers of requests in flight would survive two collections, and so become old. */
+/** A lower limit saved little more CPU in a relay, and a buffer that survives two collections becomes old. */
 const deadBytesMax = 6 * 2 ** 20;
 /** It watches only for a while, because a check would add a few percent to each wake-up of a thread at rest. */
 export const watchedTurns = { afterHint: 512, afterSweep: 4_096 };
@@ -23,7 +23,7 @@ export class BufferSweeper {
     this.#parts = parts;
   }
 
-  /** Call it when a transfer may begin, or be under way. */
+  /** Call it when a transfer may begin, or is in flight. */
   readonly expectTransfer = (): void => {
     if (this.#turnsLeft === 0) this.#parts.onNextTurn(this.#check);
     this.#turnsLeft = Math.max(this.#turnsLeft, watchedTurns.afterHint);
