@@ -16,6 +16,7 @@ import {
   workerPackages,
 } from "@triarch/machine";
 import { systemPlatform as platform } from "@triarch/platform";
+import { condaPrograms } from "@triarch/test-support";
 import { ensureClientPrograms } from "./client-programs.ts";
 import { longPackages } from "./long-packages.ts";
 import type { Requirement } from "./requirements.ts";
@@ -39,6 +40,7 @@ export async function setUpMachine(
   top: string,
   options: {
     readonly requires: ReadonlySet<Requirement>;
+    readonly condaPackages?: ReadonlySet<string>;
     readonly systemPackages: boolean;
     readonly long: boolean;
     readonly say: (line: string) => void;
@@ -98,6 +100,10 @@ export async function setUpMachine(
     for (const line of await ensureClientPrograms(top, options)) say(line);
     return undefined;
   });
+  for (const spec of options.condaPackages ?? [])
+    await attempt(spec, async () =>
+      (await condaPrograms(spec)) ? undefined : `not installed (needs micromamba): ${spec}`,
+    );
   return {
     undo: async () => {
       for (const undoStep of undo.reverse()) await undoStep();

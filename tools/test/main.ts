@@ -73,6 +73,7 @@ async function main(): Promise<void> {
   for (const line of await takeDownLeftOvers(top)) say(line);
   const setUp = setUpMachine(top, {
     requires: new Set(steps.flatMap(({ suite }) => suite.requires)),
+    condaPackages: new Set(steps.flatMap(({ suite }) => suite.condaPackages ?? [])),
     systemPackages: options.systemPackages,
     long: options.tiers.includes("long"),
     say,

@@ -34,6 +34,8 @@ export interface Suite {
   readonly sharesProcess?: boolean;
   /** Each file gets a network namespace. Where the runner cannot make one, the file runs alone. */
   readonly hasOwnNetwork?: boolean;
+  /** The set-up installs these from conda-forge, because a file in its own network cannot download them. */
+  readonly condaPackages?: readonly string[];
   /** Globs of the folders of the packages that it tests or imports. Their dependencies are implied, except a `!FOLDER`. */
   readonly exercises?: readonly string[];
   /** Globs of the further files that it reads, such as pages of the manual. */
@@ -296,7 +298,15 @@ const except = namedSuites.flatMap(filesOf);
 export const suites: readonly Suite[] = [
   ...workspacePackages(top).flatMap(suitesOfPackage),
   ...namedSuites,
-  { ...integration, name: "system", files: ["test/**/*.test.ts"], except, budgetMinutes: 2, hasOwnNetwork: true },
+  {
+    ...integration,
+    name: "system",
+    files: ["test/**/*.test.ts"],
+    except,
+    budgetMinutes: 2,
+    hasOwnNetwork: true,
+    condaPackages: ["mailpit"],
+  },
   { ...long, name: "long-system", files: ["test/**/*.long.ts", "libs/*/*/test/*.long.ts"], except, budgetMinutes: 120 },
 ];
 

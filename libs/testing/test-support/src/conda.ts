@@ -22,7 +22,7 @@ export async function condaPrograms(spec: string): Promise<string | undefined> {
   const attempt = await mkdtemp(`${link}.`);
   const prefix = join(attempt, "env");
   try {
-    const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge", spec];
+    const args = ["create", "--yes", "--prefix", prefix, "--channel", "conda-forge", spec];
     await promisify(execFile)("micromamba", args, { timeout: installTimeoutMs });
     await symlink(prefix, link);
   } catch (error) {
