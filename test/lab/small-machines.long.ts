@@ -1,6 +1,6 @@
 // The install guide's three servers, with triarch's processes on each limited to the memory that the guide states.
 // Tenants come and go for BUSY_MINUTES (30) while volumes are written, copied and saved, and then the guide's drills must pass.
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import t from "tap";
@@ -65,6 +65,25 @@ async function processesOf(limit: MemoryLimit): Promise<{ pid: number; program: 
   return (await Promise.all(described)).flat();
 }
 
+/**
+ * The lab's machines share the cores without a CPU controller, so each starting container gets as much as a whole server.
+ * The controller manager would then lose its Lease every minute, and each restart would hide its growth.
+ */
+async function favourControlPlane(limit: MemoryLimit): Promise<void> {
+  for (const { pid, program } of await processesOf(limit))
+    if (program === "apiserver" || program === "cli") await writeFile(`/proc/${pid}/autogroup`, "-12");
+}
+
+function leadingManager(server: LabHost): Promise<string> {
+  return server.kubectl(
+    "-n",
+    "kube-system",
+    "get",
+    "lease/kube-controller-manager",
+    "-o=jsonpath={.spec.holderIdentity}",
+  );
+}
+
 t.setTimeout(timeout);
 t.test(
   `three servers work within ${limitMib} MiB each`,
@@ -96,6 +115,8 @@ t.test(
     await deployVolumes(s1);
     const pids = await report("at the start");
     t.ok(pids.length >= 4 * servers.length, "each limit holds a supervisor, an API server, a kubelet and a guard");
+    await Promise.all(limits.map(favourControlPlane));
+    const manager = await leadingManager(s1);
 
     const program = [process.execPath, join(import.meta.dirname, "tenants-program.ts")];
     const args = [s1.machine.disk.path("admin.kubeconfig"), String(minutes)];
@@ -119,6 +140,7 @@ t.test(
     const running = await report("after the work");
     const ended = pids.filter((pid) => !running.includes(pid));
     t.same(ended, [], "no process has restarted");
+    t.equal(await leadingManager(s1), manager, "nor has the leading controller manager, which is a thread");
 
     await healthy(s1, servers.length);
     const drills = await s1.run(blockWith("drill run point-in-time-restore"));
