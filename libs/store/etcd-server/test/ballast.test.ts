@@ -1,11 +1,13 @@
 // A member on an ext4 file system that root fills to the last block. The file runs in a mount namespace of its own.
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync, statfsSync, utimesSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, utimesSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
 import { utf8 } from "@triarch/base";
+import { systemPlatform as platform } from "@triarch/platform";
 import { waitFor } from "@triarch/test-support";
+import { readWritableSpace } from "../src/server/disk-space.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
 const canMount =
@@ -48,6 +50,8 @@ t.test("a writer that takes every block stops neither the member nor a deletion 
 
   fill();
   await waitFor(async () => pieces() === 7 && (await put("first")) === "ok");
+  const { freeBytes } = await readWritableSpace(platform, disk);
+  t.ok(freeBytes > 5 * 2 ** 20, `the released piece counts as free space: ${freeBytes}`);
   // The pause before the next release counts from the folder's last change.
   const changedAgo = (ms: number) =>
     utimesSync(join(options.dataDir, "member/ballast"), new Date(), new Date(Date.now() - ms));
@@ -59,6 +63,8 @@ t.test("a writer that takes every block stops neither the member nor a deletion 
   // More than the zeros that the WAL has written ahead.
   for (let i = 0; i < 20; i++) t.equal(await put(`marked-${i}`, "cleanup"), "ok");
   t.match([pieces(), statfsSync(disk).bavail], [7, 0], "all of that went into the logs' own blocks");
+  const levelLog = readFileSync(join(options.dataDir, "member/db/LOG"), "utf8");
+  t.notMatch(levelLog, /No space left/, "the member has started no compaction that could only fail");
 
   await cluster.stop("m1");
   clearInterval(holding);

@@ -22,6 +22,11 @@ export function headroomBytes({ diskBytes }: DiskSpace): number {
   return Math.min(headroomBytesMax, diskBytes / 20);
 }
 
+/** Whether a quarter of the headroom is free, which is enough for LevelDB to write new files. */
+export function hasWorkingSpace(space: DiskSpace): boolean {
+  return space.freeBytes >= headroomBytes(space) / 4;
+}
+
 export function diskFullMessage({ freeBytes }: DiskSpace): string {
   return `${diskFullPrefix}: ${(freeBytes / 2 ** 20).toFixed(1)} MiB left; free space on this member's file system`;
 }

@@ -1,12 +1,12 @@
 // Reads a file system's free space, and holds a member's start until there is enough to write the log.
 import { perPlatform, type Platform } from "@triarch/platform";
 import type { MemberOptions } from "../start-store.ts";
-import { diskFullMessage, headroomBytes, type DiskSpace } from "./disk-health.ts";
+import { diskFullMessage, hasWorkingSpace, type DiskSpace } from "./disk-health.ts";
 import { sweepIntervalMs } from "./limits.ts";
 
 const fileSystemTypes = { ext4: 0xef53, tmpfs: 0x01021994 };
-/** ext4 counts these blocks as free, and gives them to nobody. */
-const ext4HiddenBlocksMax = 4096;
+/** ext4 counts these blocks as free, and gives them to nobody. Source: `ext4_set_resv_clusters`. */
+const ext4HiddenBlocks = (blocks: number): number => Math.min(4096, Math.ceil(blocks / 50));
 
 /** Measures the space that a member can count on. */
 export type SpaceGauge = (options: { readonly isStarting: boolean }) => Promise<DiskSpace>;
@@ -20,7 +20,7 @@ export async function readWritableSpace(
   path: string,
 ): Promise<DiskSpace & { readonly isMemory: boolean }> {
   const { type, bavail, bfree, blocks, bsize } = await platform.files.statfs(path);
-  const rootBlocks = type === fileSystemTypes.ext4 && privilege(platform).isRoot ? bfree - ext4HiddenBlocksMax : 0;
+  const rootBlocks = type === fileSystemTypes.ext4 && privilege(platform).isRoot ? bfree - ext4HiddenBlocks(blocks) : 0;
   const freeBytes = Math.max(bavail, rootBlocks) * bsize;
   return { freeBytes, diskBytes: blocks * bsize, isMemory: type === fileSystemTypes.tmpfs };
 }
@@ -49,7 +49,7 @@ export async function waitForDiskSpace(
   for (let reported = false; ; reported = true) {
     // A directory that is missing or unreadable is created or reported when the store opens.
     const space = await gauge({ isStarting: true }).catch(() => undefined);
-    if (space === undefined || space.freeBytes >= headroomBytes(space) / 4) return;
+    if (space === undefined || hasWorkingSpace(space)) return;
     if (!reported) {
       logger.error({ dataDir, ...space }, "disk full; the member starts when space is freed");
       onWaiting?.(diskFullMessage(space));

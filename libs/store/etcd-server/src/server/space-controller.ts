@@ -2,6 +2,7 @@ import { AlarmAction, AlarmType, type InternalRaftRequestInit } from "@triarch/e
 import type { Logger } from "@triarch/telemetry";
 import type { SpaceReserve } from "../store-client.ts";
 import type { ReplicatedState } from "./applier.ts";
+import { hasWorkingSpace } from "./disk-health.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import { EtcdServerError } from "./errors.ts";
 import type { Flusher } from "./flusher.ts";
@@ -113,8 +114,9 @@ export class SpaceController {
         break;
     }
     await this.#diskMonitor.check(reading);
-    if (this.#diskMonitor.rejectsWrites) this.#rewriteFiles();
-    else this.#diskFullAtBytes = undefined;
+    if (!this.#diskMonitor.rejectsWrites) this.#diskFullAtBytes = undefined;
+    // After a compaction has failed, LevelDB rejects every write, which ends the member.
+    else if (hasWorkingSpace(reading)) this.#rewriteFiles();
   }
 
   #rewriteFiles(): void {
