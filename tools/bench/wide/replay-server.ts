@@ -22,7 +22,8 @@ const ignore = (): void => undefined;
 let mode: ReplayMode = "forward";
 
 async function serveHttp2({ files, upstream }: Http2Config): Promise<number> {
-  const session = connect(upstream.url, { ...upstream.tls, ...transport });
+  const open = () => connect(upstream.url, { ...upstream.tls, ...transport }).on("error", ignore);
+  let session = open();
   const recordings = new Map<string, { readonly all: Recording[]; replayed: number }>();
   const server = createSecureServer({ cert: readFileSync(files.cert), key: readFileSync(files.key), ...transport });
   server.on("session", (client) => client.setLocalWindowSize(windowBytes));
@@ -37,6 +38,7 @@ async function serveHttp2({ files, upstream }: Http2Config): Promise<number> {
     if (mode === "record") recordings.getOrInsert(key, { all: [], replayed: 0 }).all.push(recording);
     else recordings.clear();
     let requestChunks = 0;
+    if (session.closed || session.destroyed) session = open();
     const forwarded = session.request(headers, { endStream: false }).on("error", ignore);
     stream.on("data", () => (requestChunks += 1)).pipe(forwarded);
     stream.once("close", () => forwarded.close());

@@ -16,6 +16,8 @@ import type { NameServer } from "./upstream.ts";
 
 /** A record whose name and data are both compressed. */
 const recordBytesMin = 14;
+/** An SRV record without the characters of its target, which is never compressed. */
+const srvBytesMin = 20;
 const aliasDepthMax = 8;
 /** SRV targets whose addresses are added to a response. */
 const glueTargetsMax = 16;
@@ -90,14 +92,16 @@ async function resolveStandard(
   return {
     ...found,
     answers: sent.map((record) => ({ ...record, name: question.name })),
-    additionals: glue(zone, sent),
+    additionals: glue(zone, sent, origin.bytesMax),
   };
 }
 
-function glue(zone: Zone, answers: readonly ZoneRecord[]): ZoneRecord[] {
-  const targets = new Set(answers.flatMap((record) => (record.type === "SRV" ? [record.data.target] : [])));
-  return [...targets]
-    .slice(0, glueTargetsMax)
+/** Each lookup scans the Service's endpoints, so there is none for an address that cannot fit. */
+function glue(zone: Zone, answers: readonly ZoneRecord[], bytesMax: number): ZoneRecord[] {
+  const targets = answers.flatMap((record) => (record.type === "SRV" ? [record.data.target] : []));
+  const leftBytes = targets.reduce((left, target) => left - srvBytesMin - target.length, bytesMax);
+  return [...new Set(targets)]
+    .slice(0, Math.min(glueTargetsMax, Math.max(0, Math.floor(leftBytes / recordBytesMin))))
     .flatMap((target) => recordsAt(zone, target, 0) ?? [])
     .filter((record) => record.type === "A" || record.type === "AAAA");
 }

@@ -3,7 +3,7 @@ import type { RequestListener } from "node:http";
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { limitConnections } from "@triarch/net";
+import { limitConnections, streamResetLimits } from "@triarch/net";
 import { ClientGuard, followSecureContext } from "@triarch/pki";
 import type { Platform } from "@triarch/platform";
 import type { Logger } from "@triarch/telemetry";
@@ -105,6 +105,7 @@ export class PortListener {
 const http2Options = {
   settings: { maxConcurrentStreams: concurrentStreamsMax },
   maxSessionMemory: sessionMemoryMaxMib,
+  ...streamResetLimits,
 };
 
 function plainHttp2(platform: Platform): Http2Server {

@@ -13,3 +13,4 @@ export type { OutboundOptions } from "./outbound/agent.ts";
 export { outboundRequest } from "./outbound/request.ts";
 export type { OutboundRequest } from "./outbound/request.ts";
 export { knock } from "./outbound/knock.ts";
+export { streamResetLimits } from "./listener/stream-resets.ts";

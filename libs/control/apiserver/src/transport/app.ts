@@ -1,7 +1,7 @@
 // Configures fastify, which provides the server (TLS with ALPN, or plain HTTP) and accepts WebSockets.
 import websocket from "@fastify/websocket";
 import { failure, type FailureStatus, StatusError } from "@triarch/apimachinery";
-import { withoutCloseTimeout } from "@triarch/net";
+import { withoutCloseTimeout, streamResetLimits } from "@triarch/net";
 import { followSecureContext } from "@triarch/pki";
 import { fastify, type FastifyInstance } from "fastify";
 import type { Platform } from "@triarch/platform";
@@ -61,6 +61,7 @@ function newApp(platform: Platform, tls: ServerTls | undefined, limits: Transpor
     minVersion: "TLSv1.2",
     ...(tls.clientCaPem === undefined ? {} : { ca: tls.clientCaPem, requestCert: true, rejectUnauthorized: false }),
     maxSessionMemory: sessionMemoryMegabytesMax,
+    ...streamResetLimits,
     // Lists across namespaces can be large, and many watches can share one session.
     settings: { maxConcurrentStreams: concurrentStreamsMax, initialWindowSize: 1024 * 1024 },
   } as const;
