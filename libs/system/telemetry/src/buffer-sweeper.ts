@@ -3,8 +3,10 @@
 
 /** A lower limit saved little more CPU in a relay, and a buffer that survives two collections becomes old. */
 const deadBytesMax = 6 * 2 ** 20;
-/** It watches only for a while, because a check would add a few percent to each wake-up of a thread at rest. */
-export const watchedTurns = { afterHint: 512, afterSweep: 4_096 };
+/** After a hint or a sweep. Small requests fill no limit in that time, and a check in every turn would cost them a few percent. */
+export const watchedTurns = 256;
+/** A larger change between two samples shows a transfer on a connection that is not new. */
+const transferBytesMin = 20 * 2 ** 20;
 
 export interface SweeperParts {
   readonly bufferBytes: () => number;
@@ -19,6 +21,8 @@ export class BufferSweeper {
   /** The least since the last sweep. V8 frees the buffers on another thread, so the size falls a little later. */
   #liveBytes = Number.POSITIVE_INFINITY;
 
+  #sampledBytes = 0;
+
   constructor(parts: SweeperParts) {
     this.#parts = parts;
   }
@@ -26,8 +30,14 @@ export class BufferSweeper {
   /** Call it when a transfer may begin, or is in flight. */
   readonly expectTransfer = (): void => {
     if (this.#turnsLeft === 0) this.#parts.onNextTurn(this.#check);
-    this.#turnsLeft = Math.max(this.#turnsLeft, watchedTurns.afterHint);
+    this.#turnsLeft = watchedTurns;
   };
+
+  /** Call it about once a second. */
+  sample(bufferBytes: number): void {
+    if (Math.abs(bufferBytes - this.#sampledBytes) > transferBytesMin) this.expectTransfer();
+    this.#sampledBytes = bufferBytes;
+  }
 
   readonly #check = (): void => {
     const bufferBytes = this.#parts.bufferBytes();
@@ -36,7 +46,7 @@ export class BufferSweeper {
     if (bufferBytes - this.#liveBytes > deadBytesMax) {
       this.#parts.collectYoung();
       this.#liveBytes = bufferBytes;
-      this.#turnsLeft = watchedTurns.afterSweep;
+      this.#turnsLeft = watchedTurns;
     }
     if (this.#turnsLeft > 0) this.#parts.onNextTurn(this.#check);
   };

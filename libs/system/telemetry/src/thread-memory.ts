@@ -55,8 +55,8 @@ async function collectWhenDue(): Promise<void> {
   const schedule = new CollectionSchedule();
   for (let isIdle = true; ;) {
     isIdle = await isIdleFor(isIdle ? idleSampleMs : busySampleMs);
-    if (!isIdle) sweeper.expectTransfer();
     const { youngBytes, ...sizes } = heapSizes();
+    sweeper.sample(sizes.bufferBytes);
     if (schedule.isDue({ ...sizes, atMs: performance.now(), isIdle })) {
       await collectIncrementally();
       // Nothing is due right after a collection, but the schedule learns the live size.

@@ -28,7 +28,21 @@ t.test("a thread at rest is watched for a bounded time, once in each turn", asyn
   sweeper.expectTransfer();
   sweeper.expectTransfer();
   run(10_000);
-  t.match(state, { checks: watchedTurns.afterHint, sweeps: 0 });
+  t.match(state, { checks: watchedTurns, sweeps: 0 });
+});
+
+t.test("small requests are not watched for long, and a transfer on an old connection is found", async (t) => {
+  const { state, sweeper, run } = thread();
+  sweeper.expectTransfer();
+  for (let second = 0; second < 5; second++) {
+    sweeper.sample(state.liveBytes + state.deadBytes);
+    run(1_000, { dead: 4 * 1024 });
+  }
+  t.match(state, { checks: watchedTurns, sweeps: 0 });
+  run(100, { dead: mib });
+  sweeper.sample(state.liveBytes + state.deadBytes);
+  run(1);
+  t.equal(state.deadBytes, 0);
 });
 
 t.test("a transfer is swept for as long as it lasts", async (t) => {
