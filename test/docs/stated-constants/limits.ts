@@ -9,6 +9,7 @@ const httpServer = constantsOf("libs/control/apiserver/src/transport/http-server
 const bodies = constantsOf("libs/control/apiserver/src/transport/read-body.ts");
 const responses = constantsOf("libs/control/apiserver/src/transport/response-writer.ts");
 const tunnel = constantsOf("libs/control/apiserver/src/request/tunnel.ts");
+const resets = constantsOf("libs/system/net/src/listener/stream-resets.ts");
 const fairness = constantsOf("libs/control/apiserver/src/flow-control/fairness.ts");
 const yamlThread = constantsOf("libs/control/apiserver/src/codec/yaml-thread.ts");
 const largeDocuments = constantsOf("libs/control/apiserver/src/request/large-documents.ts");
@@ -107,6 +108,7 @@ export const limits: readonly Statement[] = [
   states`Requests in flight | ${httpServer.number("requestsInFlightMax")}`,
   states`Open streams, such as watches | ${responses.number("streamsMax")}`,
   states`as exec, attach and port-forward | ${tunnel.number("tunnelsMax")}`,
+  states`also of the etcd port | ${resets.number("streamResetBurst")}, and then ${resets.number("streamResetRate")} a second`,
   states`Seats of flow control | ${fairness.number("seatsTotalDefault")}`,
   states`that wait to be parsed | ${yamlThread.number("waitingMax")}`,
   states`YAML bodies of one user | ${yamlThread.number("waitingPerUserMax")}`,

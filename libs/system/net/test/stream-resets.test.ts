@@ -1,12 +1,14 @@
 import { once } from "node:events";
-import { connect, constants, createServer } from "node:http2";
+import { connect, constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import t, { type Test } from "tap";
 import { streamResetLimits } from "../src/index.ts";
 
 /** @returns how many streams the client had cancelled when its connection was closed, or all of them */
 async function cancelled(t: Test, options: object, count: number): Promise<number> {
-  const server = createServer(options).on("stream", (stream) => stream.on("error", () => undefined).respond());
+  const server = createServer(options).on("stream", (stream: ServerHttp2Stream) =>
+    stream.on("error", () => undefined).respond(),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
   const client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`).on("error", () => undefined);
   t.teardown(() => (client.destroy(), void server.close()));

@@ -18,7 +18,7 @@ const slowForMs = 2_000;
 export const diskFullPrefix = "disk full";
 export const diskSlowPrefix = "disk slow";
 
-export function headroomBytes({ diskBytes }: DiskSpace): number {
+function headroomBytes({ diskBytes }: DiskSpace): number {
   return Math.min(headroomBytesMax, diskBytes / 20);
 }
 
