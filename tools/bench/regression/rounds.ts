@@ -70,6 +70,10 @@ export async function* localRounds(setup: Setup): AsyncGenerator<Round> {
     await both(fixtures, ({ cluster }) => Promise.all(servers.map((name) => cluster.order("stop", name))));
     const start = await metered(pids, setup, servers.length, () => both(fixtures, startServers));
     if (workloads.includes("start")) yield { workload: "start", work: start };
+    // A server builds these once, 30 s after its start, which would count for whatever workload runs then.
+    await both(fixtures, (fixture) =>
+      Promise.all(servers.map((_, server) => fixture.until("/openapi/v3", 200, server))),
+    );
     for (const [workload, load] of loads) yield { workload, work: await requestRound(fixtures, load, setup) };
   }
 }

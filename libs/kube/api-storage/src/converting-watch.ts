@@ -47,6 +47,10 @@ export class ConvertingWatch {
     });
   }
 
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** Runs `action` once the events before it have been passed on. */
   inOrder(action: () => void): void {
     if (this.#waiting.length === 0) action();

@@ -268,6 +268,7 @@ export class WatchCache {
   #follow(signal: AbortSignal): Promise<StoreFailure | undefined> {
     return new Promise((resolve) => {
       const converting = new ConvertingWatch(this.form, (events, read) => this.#take(events, read));
+      const advanceLater = (revision: number): void => converting.inOrder(() => this.#advance(revision));
       const abort = (): void => {
         watch.close();
         converting.close();
@@ -277,7 +278,8 @@ export class WatchCache {
         // The cache has each object's previous state.
         omitsPrevious: true,
         onEvents: (events) => converting.onEvents(events),
-        onProgress: (revision) => converting.inOrder(() => this.#advance(revision)),
+        // Every cache gets one for each batch of writes, so it allocates no closure unless it must wait.
+        onProgress: (revision) => (converting.hasWaiting ? advanceLater(revision) : this.#advance(revision)),
         onEnd: (failure) =>
           converting.inOrder(() => {
             signal.removeEventListener("abort", abort);
