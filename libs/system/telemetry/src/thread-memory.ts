@@ -24,6 +24,7 @@ const bufferPoolBytes = 16 * 1024;
 const sweeper = new BufferSweeper({
   bufferBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().external_memory,
   collectYoung,
+  nowMs: () => performance.now(),
   onNextTurn: (callback) => void setImmediate(callback).unref(),
 });
 

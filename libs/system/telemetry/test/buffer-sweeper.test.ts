@@ -6,15 +6,17 @@ import { BufferSweeper, watchedTurns } from "../src/buffer-sweeper.ts";
 const mib = 2 ** 20;
 
 function thread() {
-  const state = { liveBytes: 10 * mib, deadBytes: 0, sweeps: 0, checks: 0 };
+  const state = { liveBytes: 10 * mib, deadBytes: 0, sweeps: 0, checks: 0, nowMs: 0 };
   const waiting: (() => void)[] = [];
   const sweeper = new BufferSweeper({
     bufferBytes: () => ((state.checks += 1), state.liveBytes + state.deadBytes),
     collectYoung: () => void Object.assign(state, { deadBytes: 0, sweeps: state.sweeps + 1 }),
+    nowMs: () => state.nowMs,
     onNextTurn: (callback) => void waiting.push(callback),
   });
-  const run = (turns: number, { live = 0, dead = 0 } = {}): void => {
+  const run = (turns: number, { live = 0, dead = 0, ms = 0 } = {}): void => {
     for (let turn = 0; turn < turns; turn++) {
+      state.nowMs += ms;
       state.liveBytes += live;
       state.deadBytes += dead;
       for (const callback of waiting.splice(0)) callback();
@@ -29,6 +31,9 @@ t.test("a thread at rest is watched for a bounded time, once in each turn", asyn
   sweeper.expectTransfer();
   run(10_000);
   t.match(state, { checks: watchedTurns, sweeps: 0 });
+  sweeper.expectTransfer();
+  run(10_000, { ms: 100 });
+  t.equal(state.checks, watchedTurns + 6, "and for half a second, if its turns are rare");
 });
 
 t.test("small requests are not watched for long, and a transfer on an old connection is found", async (t) => {
@@ -48,7 +53,7 @@ t.test("small requests are not watched for long, and a transfer on an old connec
 t.test("a transfer is swept for as long as it lasts", async (t) => {
   const { state, sweeper, run } = thread();
   sweeper.expectTransfer();
-  run(10_000, { dead: 64 * 1024 });
+  run(10_000, { dead: 64 * 1024, ms: 1 });
   t.ok(state.deadBytes < 7 * mib);
   t.ok(state.sweeps < 110, `${state.sweeps} sweeps for 625 MiB`);
 });

@@ -32,7 +32,8 @@ interface BallastOptions {
 export function spaceGaugeOf(platform: Platform, options: MemberOptions): SpaceGauge {
   const { dataDir, ballastBytes, logger, clock = platform.clock } = options;
   if (ballastBytes === undefined) {
-    return ({ isStarting }) => readDiskSpace(platform, isStarting ? dataDir : memberDataDir(dataDir).database);
+    const { database } = memberDataDir(dataDir);
+    return ({ isStarting }) => readDiskSpace(platform, isStarting ? dataDir : database);
   }
   const ballast = new Ballast(platform, { dataDir, ballastBytes, clock, logger });
   return (phase) => ballast.adjust(phase);
