@@ -117,7 +117,9 @@ async function inOrder(
   run: (plugin: AdmissionPlugin) => Promise<void> | void,
 ): Promise<void> {
   for (const plugin of plugins) {
-    await run(plugin);
+    // Most plugins are synchronous, and each wait allocates a promise.
+    const running = run(plugin);
+    if (running !== undefined) await running;
     if (pause !== undefined) await pause();
   }
 }
