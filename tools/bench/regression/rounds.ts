@@ -11,6 +11,8 @@ import { namespace, requestLoads, type Client, type RequestLoad } from "./reques
 import { startMeter, type Work } from "./work-meter.ts";
 
 const settleMs = 60_000;
+/** Until then, a server may save its compiled code. A checkout that has run less often saves more. */
+const codeCacheMs = 25_000;
 const restMs = 60_000;
 /** The sides wait for each other after each slice, so that neither has the machine to itself. */
 const slices = { warmUp: 12, measured: 20 };
@@ -70,6 +72,7 @@ export async function* localRounds(setup: Setup): AsyncGenerator<Round> {
     await both(fixtures, ({ cluster }) => Promise.all(servers.map((name) => cluster.order("stop", name))));
     const start = await metered(pids, setup, servers.length, () => both(fixtures, startServers));
     if (workloads.includes("start")) yield { workload: "start", work: start };
+    if (loads.length > 0) await delay(codeCacheMs);
     // A server builds these once, 30 s after its start, which would count for whatever workload runs then.
     await both(fixtures, (fixture) =>
       Promise.all(servers.map((_, server) => fixture.until("/openapi/v3", 200, server))),
