@@ -68,9 +68,7 @@ async function recoverTable(t: Test, { servers: [s1], recipe: { reader } }: Site
   await reader.follow(s1, "--to-claim", { values });
   await shop.startDatabase("rescue");
   t.equal(await shop.sql("select count(*) from orders", "rescue"), "1000", "the new claim has the table");
-  const copy = "kubectl -n shop exec rescue -- pg_dump -t orders | kubectl -n shop exec -i db-0 -- psql";
-  await s1.run(copy, { KUBECONFIG: `${dataDir}/kubeconfig` });
-  await shop.kubectl("delete", "pod/rescue", "pvc/rescue");
+  await reader.follow(s1, "pg_dump");
   t.equal(await tables(), "later\norders", "the database has both");
 }
 

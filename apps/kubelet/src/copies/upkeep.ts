@@ -17,7 +17,15 @@ import type { CopiesContext } from "./copies-context.ts";
 import type { KeptVolume } from "./kept-volume.ts";
 
 const minuteMs = 60_000;
-const periodsMs = { measure: 5 * minuteMs, measureWhenShort: 10_000, audit: 60 * minuteMs, replaced: 60 * minuteMs };
+/** A volume that was empty is measured more often for this long, because a new one soon has files. */
+const newVolumeMs = 5 * minuteMs;
+const periodsMs = {
+  measure: 5 * minuteMs,
+  measureWhenNew: 30_000,
+  measureWhenShort: 10_000,
+  audit: 60 * minuteMs,
+  replaced: 60 * minuteMs,
+};
 const replacedKeptMs = 24 * 60 * minuteMs;
 const removalTimeoutMs = 60 * minuteMs;
 /** `du` and a quota count a little differently, and the volume changes between them. */
@@ -92,7 +100,8 @@ export class Upkeep {
       const { home } = kept;
       if (home === undefined) continue;
       if (this.#isDue(kept, "replaced") || isCritical()) await this.#removeReplaced(kept, home, isCritical);
-      if (this.#isDue(kept, isCritical() ? "measureWhenShort" : "measure")) await this.#measure(kept, home);
+      const usual = this.#isNew(kept) ? "measureWhenNew" : "measure";
+      if (this.#isDue(kept, isCritical() ? "measureWhenShort" : usual)) await this.#measure(kept, home);
     }
     if (isCritical() && pools.get(root) !== undefined)
       await roots.removeWhile((_atMs, other) => other === root && isCritical());
@@ -141,6 +150,11 @@ export class Upkeep {
     if (((await directoryTotal(platform, data, "bytes")) ?? 0) <= (kept.usedBytes ?? 0) + auditSlackBytes) return;
     logger.warn({ volume: kept.name }, "some files of a volume did not count for its size; counting them again");
     await quotas.claim(data);
+  }
+
+  #isNew({ usedBytes = 0, lastAtMs }: KeptVolume): boolean {
+    const nowMs = this.#context.platform.clock.monotonicMs();
+    return usedBytes === 0 && nowMs - lastAtMs.getOrInsert("firstSeen", nowMs) < newVolumeMs;
   }
 
   #isDue(kept: KeptVolume, job: keyof typeof periodsMs): boolean {

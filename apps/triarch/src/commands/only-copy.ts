@@ -5,6 +5,8 @@ import type { HeldVolume } from "@triarch/host-files";
 import { OperationError } from "@triarch/reporting";
 
 const volumesNamedMax = 20;
+const standbyNote =
+  "A standby may be deleted if `triarch volume list` on a server shows its claim on a node that works";
 
 interface OnlyCopyContext {
   readonly root: string;
@@ -17,9 +19,10 @@ export function onlyCopyError(
   held: readonly HeldVolume[],
   { root, startCommand, pools }: OnlyCopyContext,
 ): OperationError {
-  const lines = held
-    .slice(0, volumesNamedMax)
-    .map(({ path, claim }) => `  ${claim === undefined ? "a volume" : `claim ${claim}`} in ${path}${noteOn(path)}`);
+  const lines = held.slice(0, volumesNamedMax).map(({ path, claim }) => {
+    const name = claim === undefined ? "a volume" : `claim ${claim}`;
+    return `  ${isStandby(path) ? `a standby of ${name}` : name} in ${path}`;
+  });
   if (held.length > lines.length) lines.push(`  and ${held.length - lines.length} more`);
   const dataDir = `--data-dir ${quoted(root)}`;
   const mounts = pools.map(
@@ -27,9 +30,11 @@ export function onlyCopyError(
       `\`mount -o loop ${quoted(join(folder, volumePool.image))} ${quoted(join(folder, volumePool.folder))}\``,
   );
   const access = mounts.length === 0 ? "" : `run ${mounts.join(" and ")} to reach the files, `;
+  const areStandbys = held.every(({ path }) => isStandby(path));
   const message = [
-    "triarch is stopped, but nothing was deleted, because the data directory has the only copy of:",
+    `triarch is stopped, but nothing was deleted, because the data directory has${areStandbys ? "" : " the only copy of"}:`,
     ...lines,
+    ...(held.some(({ path }) => isStandby(path)) ? [standbyNote] : []),
   ];
   return new OperationError("onlyCopy", message.join("\n"), {
     remedy:
@@ -42,6 +47,6 @@ function quoted(path: string): string {
   return /^[\w/.-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
-function noteOn(path: string): string {
-  return path.includes("/.standby/") ? ", unless `triarch volume list` on a server shows it on another node" : "";
+function isStandby(path: string): boolean {
+  return path.includes("/.standby/");
 }

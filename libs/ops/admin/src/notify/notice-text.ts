@@ -1,5 +1,6 @@
 // The words of a notification, which are the same for every kind of receiver. Pure.
 import { durationText, printable } from "@triarch/reporting";
+import type { StatusProblem } from "../cluster/problem.ts";
 import type { Failure, Notice } from "./journal.ts";
 
 export interface Origin {
@@ -9,9 +10,16 @@ export interface Origin {
   readonly server: string;
 }
 
+interface PresentProblem {
+  readonly code?: StatusProblem["code"];
+  readonly message: string;
+  readonly remedy?: string;
+  readonly runbook?: string;
+}
+
 interface PresentFailure {
   readonly sinceMs: number;
-  readonly problems: readonly { readonly message: string; readonly remedy?: string; readonly runbook?: string }[];
+  readonly problems: readonly PresentProblem[];
 }
 
 /** ntfy turns more than 4,096 bytes into an attachment. */
@@ -20,7 +28,7 @@ const lineLengthMax = 700;
 const headlineLengthMax = 100;
 
 export function firingNotice(origin: Origin, present: readonly PresentFailure[], atMs: number): Notice {
-  const title = titleOf(origin, "", present[0]?.problems[0]?.message);
+  const title = titleOf(origin, "", present[0]?.problems[0]?.message) + outageOf(present);
   return { kind: "firing", atMs, title, text: textOf(origin, present.flatMap(presentParagraphs)) };
 }
 
@@ -29,7 +37,7 @@ export function updateNotice(
   { ended, present }: { readonly ended: readonly Failure[]; readonly present: readonly PresentFailure[] },
   atMs: number,
 ): Notice {
-  const title = titleOf(origin, "still: ", present[0]?.problems[0]?.message);
+  const title = titleOf(origin, "still: ", present[0]?.problems[0]?.message) + outageOf(present);
   const paragraphs = [...present.flatMap(presentParagraphs), ...ended.map(endedParagraph)];
   return { kind: "update", atMs, title, text: textOf(origin, paragraphs) };
 }
@@ -48,8 +56,20 @@ function titleOf({ cluster }: Origin, prefix: string, message = ""): string {
   return `[triarch ${cluster}] ${prefix}${line(message.split(/[;.] /)[0] ?? "", headlineLengthMax)}`;
 }
 
+/** The title names the cause. A workload that it has stopped is what decides whether the reader gets up. */
+function outageOf(present: readonly PresentFailure[]): string {
+  const [cause, ...others] = present.flatMap(({ problems }) => problems);
+  const outage = cause?.code === "workloadDown" ? undefined : others.find(({ code }) => code === "workloadDown");
+  return outage === undefined ? "" : `; ${line(outage.message.split(/[,;] /)[0] ?? "", headlineLengthMax)}`;
+}
+
 function presentParagraphs({ sinceMs, problems }: PresentFailure): string[] {
-  return problems.map(({ message, remedy, runbook }) =>
+  // The others' remedies only wait for a lost machine, or remove it.
+  const { true: ending = [], false: others = [] } = Object.groupBy(
+    problems,
+    ({ code }) => `${code === "volumePromotable"}` as const,
+  );
+  return [...ending, ...others].map(({ message, remedy, runbook }) =>
     [
       `Problem: ${line(message)}`,
       `Since: ${timeText(sinceMs)}`,

@@ -50,6 +50,7 @@ function immovablePods(guards: readonly GuardRecord[]): readonly string[] {
   if (count === 0) return [];
   return [
     `node failover cannot move ${listed(names, count)}, whose data is on the machine; ` +
+      "annotate a claim with triarch.dev/promote-within to let its standby take over, or " +
       "use replicated storage, or a database that replicates itself and is fenced in place",
   ];
 }

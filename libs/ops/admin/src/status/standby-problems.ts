@@ -66,7 +66,7 @@ function lostMachineProblems(claims: readonly LocalClaim[]): readonly StatusProb
       code: "volumePromotable",
       subject: `machine/${node}`,
       message: `${claimsText(own)} can start without ${node}, from a standby of ${copyTimeText(oldestAtMs)}${own.length > 1 ? " or later" : ""}`,
-      remedy: `bring ${node} back, or give up the later writes with \`triarch volume promote --from ${node}\``,
+      remedy: `bring ${node} back; or, if it is off for good, run \`triarch host confirm-off ${node}\` and give up the later writes with \`triarch volume promote --from ${node}\``,
     };
   });
 }

@@ -82,7 +82,7 @@ function checkKernel({ hasLoopDevices, hasXfs, hasXfsQuotas, hasCgroupV2 }: Kern
     check(
       "loop devices",
       hasLoopDevices,
-      `there is no /dev/loop-control, ${plain}`,
+      `there are no loop devices, ${plain}`,
       "run `modprobe loop`, or in a container, pass the loop devices in",
     ),
     check("XFS", hasXfs, `the kernel has no XFS, ${plain}`, "install the kernel's modules, and run `modprobe xfs`"),
@@ -106,7 +106,10 @@ async function readKernelSupport(platform: Platform): Promise<KernelSupport> {
     return isPresent();
   };
   return {
-    hasLoopDevices: await withModule("loop", async () => files.existsSync("/dev/loop-control")),
+    // A container may have been given devices without the one that makes more.
+    hasLoopDevices: await withModule("loop", async () =>
+      ["/dev/loop-control", "/dev/loop0"].some((path) => files.existsSync(path)),
+    ),
     hasXfs: await withModule("xfs", () => hasFileSystem("/proc/filesystems", /\txfs$/m)),
     // The kernel registers this file only with CONFIG_XFS_QUOTA.
     hasXfsQuotas: files.existsSync("/proc/fs/xfs/xqm"),
