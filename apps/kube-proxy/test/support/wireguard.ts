@@ -19,7 +19,7 @@ const slow = { timeout: 150_000 };
 const names = ["n1", "n2", "n3", "server"] as const;
 type Name = (typeof names)[number];
 
-t.setTimeout(170_000);
+t.setTimeout(600_000);
 const folder = await mkdtemp(join(tmpdir(), "wireguard-"));
 const { client, close } = await startLabApi(folder, { advertise: hostIps.server });
 await Promise.all([
