@@ -12,7 +12,7 @@ import { addNode, addService, hostIps, setEndpoint, startLabApi, startProxy } fr
 import { eventually, kill, Peer, shell } from "./lab.ts";
 
 const slow = { timeout: 150_000 };
-t.setTimeout(600_000);
+t.setTimeout(170_000);
 const folder = await mkdtemp(join(tmpdir(), "lost-node-"));
 const { client, close } = await startLabApi(folder);
 await Promise.all([

@@ -56,7 +56,7 @@ function titleOf({ cluster }: Origin, prefix: string, message = ""): string {
   return `[triarch ${cluster}] ${prefix}${line(message.split(/[;.] /)[0] ?? "", headlineLengthMax)}`;
 }
 
-/** The title names the cause. A workload that it has stopped is what decides whether the reader gets up. */
+/** The title names the cause. This adds a workload that it has stopped, which shows how urgent it is. */
 function outageOf(present: readonly PresentFailure[]): string {
   const [cause, ...others] = present.flatMap(({ problems }) => problems);
   const outage = cause?.code === "workloadDown" ? undefined : others.find(({ code }) => code === "workloadDown");
