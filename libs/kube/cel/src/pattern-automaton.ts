@@ -173,7 +173,7 @@ export function closureOf(
       const place = waiting[--waitingCount] as number;
       if (seen[place] === stamp) continue;
       seen[place] = stamp;
-      if (++count % placesPerStep === 0 || count > largePlaces) step();
+      count++;
       const at = place * stepLength;
       const first = steps[at + 1] as number;
       switch (steps[at]) {
@@ -193,6 +193,8 @@ export function closureOf(
       }
     }
   }
+  // The size of the program bounds this call, so it is charged once.
+  step(Math.floor(Math.min(count, largePlaces) / placesPerStep) + Math.max(0, count - largePlaces));
   reached.length = reachedCount;
   return reached;
 }

@@ -38,7 +38,8 @@ const named: Readonly<Record<string, string>> = {
 };
 
 export function includes({ ranges, tests, isInverted }: CharacterSet, code: number): boolean {
-  let [low, high] = [0, ranges.length >> 1];
+  let low = 0;
+  let high = ranges.length >> 1;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (code < (ranges[2 * middle] as number)) high = middle;
