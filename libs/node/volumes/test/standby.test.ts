@@ -102,7 +102,7 @@ class Pair {
         const isOfRace = /^cannot (unpack the changes|update the standby)|^its files differed/.test(messageOf(error));
         if (attempt === attemptsMax || !isOfRace) throw error;
       }
-      const [found] = await listShelf(platform, this.disk.root, signal);
+      const found = (await listShelf(platform, this.disk.root, signal)).find(({ kind }) => kind === "standby");
       if (found?.pending === undefined) continue;
       await removeShelved(platform, found, signal);
       await addStandby(platform, "v", this.standby, signal);
