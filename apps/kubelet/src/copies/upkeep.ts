@@ -17,8 +17,10 @@ import type { CopiesContext } from "./copies-context.ts";
 import type { KeptVolume } from "./kept-volume.ts";
 
 const minuteMs = 60_000;
-/** A volume that was empty is measured more often for this long, because a new one soon has files. */
+/** A volume that was nearly empty is measured more often for this long, because a new one soon has files. */
 const newVolumeMs = 5 * minuteMs;
+/** `du` counts the blocks of an empty directory. */
+const nearlyEmptyBytes = 2 ** 20;
 const periodsMs = {
   measure: 5 * minuteMs,
   measureWhenNew: 30_000,
@@ -154,7 +156,7 @@ export class Upkeep {
 
   #isNew({ usedBytes = 0, lastAtMs }: KeptVolume): boolean {
     const nowMs = this.#context.platform.clock.monotonicMs();
-    return usedBytes === 0 && nowMs - lastAtMs.getOrInsert("firstSeen", nowMs) < newVolumeMs;
+    return usedBytes < nearlyEmptyBytes && nowMs - lastAtMs.getOrInsert("firstSeen", nowMs) < newVolumeMs;
   }
 
   #isDue(kept: KeptVolume, job: keyof typeof periodsMs): boolean {

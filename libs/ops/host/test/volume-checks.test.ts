@@ -1,6 +1,7 @@
 import t from "tap";
 import { resticPackage, volumePackages } from "@triarch/machine";
-import { volumeChecks, type VolumeSupport } from "../src/checks/volume-checks.ts";
+import { systemPlatform } from "@triarch/platform";
+import { readKernelSupport, volumeChecks, type VolumeSupport } from "../src/checks/volume-checks.ts";
 
 const kernel = { hasLoopDevices: true, hasXfs: true, hasXfsQuotas: true, hasCgroupV2: true };
 const whole: VolumeSupport = {
@@ -28,4 +29,15 @@ t.test("restic's version is compared by its numbers", async (t) => {
     t.match(findings({ resticVersion: `restic ${version} compiled` }), [`restic ${version} is older than 0.14`]);
   for (const version of ["0.18.1-dev", "1.0.0"]) t.strictSame(findings({ resticVersion: `restic ${version}` }), []);
   t.equal(findings({ resticVersion: "" }).length, 1);
+});
+
+t.test("loop devices count with or without their control device", async (t) => {
+  for (const device of ["/dev/loop-control", "/dev/loop0"]) {
+    const files = {
+      ...systemPlatform.files,
+      existsSync: (path: unknown) => path === device,
+      readFile: (async () => "\txfs\n") as unknown as typeof systemPlatform.files.readFile,
+    };
+    t.ok((await readKernelSupport({ ...systemPlatform, files })).hasLoopDevices, device);
+  }
 });

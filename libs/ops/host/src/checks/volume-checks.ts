@@ -96,7 +96,7 @@ function checkKernel({ hasLoopDevices, hasXfs, hasXfsQuotas, hasCgroupV2 }: Kern
   ];
 }
 
-async function readKernelSupport(platform: Platform): Promise<KernelSupport> {
+export async function readKernelSupport(platform: Platform): Promise<KernelSupport> {
   const { files } = platform;
   const hasFileSystem = async (list: string, pattern: RegExp): Promise<boolean> =>
     pattern.test(await files.readFile(list, "utf8").catch(() => ""));
