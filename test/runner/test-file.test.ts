@@ -27,10 +27,10 @@ async function runAll(
     const require = createRequire(import.meta.url);
     t.test("planted", async (t) => { t.pass(); ${body} });`;
   const cwd = t.testdir({ test: Object.fromEntries(bodies.map((body, i) => [`${i}.mjs`, sourceOf(body)])) });
-  const testProcess = new TestProcess({ cwd, isShared: true, leakGraceMs: 0, ...options });
+  const testProcess = new TestProcess({ isShared: true, leakGraceMs: 0, ...options });
   const results = [];
   for (const i of bodies.keys()) {
-    const outcome = await runTestFile(`test/${i}.mjs`, { testProcess, timeoutMs, signal });
+    const outcome = await runTestFile(`test/${i}.mjs`, { testProcess, cwd, timeoutMs, signal });
     results.push({ cwd, counts: summary([outcome]), output: outcome.output });
   }
   await testProcess.close(signal);
@@ -40,6 +40,18 @@ async function runAll(
 async function run(t: Test, body: string, timeoutMs?: number) {
   return (await runAll(t, [body], {}, timeoutMs))[0]!;
 }
+
+t.test("files of several folders share a process, and each runs in its own folder", async (t) => {
+  const sourceOf = (number: number) => `import t from "tap";
+    t.same([(globalThis.files = (globalThis.files ?? 0) + 1), process.cwd()], [${number}, import.meta.dirname]);`;
+  const top = t.testdir({ 1: { "a.mjs": sourceOf(1) }, 2: { "a.mjs": sourceOf(2) } });
+  const testProcess = new TestProcess({ isShared: true });
+  for (const folder of ["1", "2"]) {
+    const outcome = await runTestFile("a.mjs", { testProcess, cwd: join(top, folder), timeoutMs: 60_000, signal });
+    t.equal(summary([outcome]), "1 passed, 0 failed, 0 skipped", outcome.output);
+  }
+  await testProcess.close(signal);
+});
 
 t.test("files share a process but not its environment, until one fails or exits", async (t) => {
   const isFile = (number: number) => `t.equal((globalThis.files = (globalThis.files ?? 0) + 1), ${number});`;

@@ -2,7 +2,6 @@
 import { count, summary, type Outcome } from "./outcome.ts";
 import { nextJob } from "./schedule.ts";
 import { processFor, runStep, type Step } from "./steps.ts";
-import type { Suite } from "./suites.ts";
 import type { TestProcess } from "./test-process.ts";
 
 export interface RunOptions {
@@ -18,16 +17,16 @@ export async function runSteps(steps: readonly Step[], options: RunOptions): Pro
   const outcomes: Outcome[] = [];
   const waiting = new Set(steps);
   const running = new Map<Step, Promise<void>>();
-  /** The shared processes that wait for the next file of their suite. */
-  const idle = new Map<Suite, { readonly lane: string; readonly testProcess: TestProcess }>();
+  /** The shared processes that wait for the next file of their lane. */
+  const idle = new Map<string, TestProcess>();
   const run = async (step: Step): Promise<void> => {
     const { suite, lane, sharesProcess } = step;
-    const testProcess = (sharesProcess ? idle.get(suite)?.testProcess : undefined) ?? processFor(step);
-    if (sharesProcess) idle.delete(suite);
+    const testProcess = (sharesProcess ? idle.get(lane) : undefined) ?? processFor(step);
+    if (sharesProcess) idle.delete(lane);
     if (suite.command === undefined) await setUp;
     const outcome = await runStep(step, testProcess, signal);
-    const hasNext = sharesProcess && waiting.values().some((other) => other.suite === suite && other.sharesProcess);
-    if (hasNext) idle.set(suite, { lane, testProcess });
+    const hasNext = sharesProcess && waiting.values().some((other) => other.lane === lane && other.sharesProcess);
+    if (hasNext) idle.set(lane, testProcess);
     else await testProcess.close(signal);
     outcomes.push(outcome);
     running.delete(step);
@@ -38,8 +37,7 @@ export async function runSteps(steps: readonly Step[], options: RunOptions): Pro
     if (hasFailed) console.log(outcome.output);
   };
   while (waiting.size > 0 && !signal.aborted) {
-    const openLanes = new Set(idle.values().map(({ lane }) => lane));
-    const step = nextJob([...waiting], [...running.keys()], cores, openLanes);
+    const step = nextJob([...waiting], [...running.keys()], cores, new Set(idle.keys()));
     if (step === undefined) await Promise.race(running.values());
     else {
       waiting.delete(step);
@@ -47,7 +45,7 @@ export async function runSteps(steps: readonly Step[], options: RunOptions): Pro
     }
   }
   await Promise.all(running.values());
-  for (const { testProcess } of idle.values()) await testProcess.close(signal);
+  for (const testProcess of idle.values()) await testProcess.close(signal);
   return outcomes;
 }
 

@@ -8,6 +8,7 @@ import type { TestProcess } from "./test-process.ts";
 
 export interface TestFileOptions {
   readonly testProcess: TestProcess;
+  readonly cwd: string;
   readonly timeoutMs: number;
   /** Stops the file early. The file has its own process group, so the caller must abort this when it is interrupted. */
   readonly signal: AbortSignal;
@@ -21,10 +22,10 @@ export interface TestFileOptions {
  * Runs one tap test file and parses its TAP output. A file also fails if it crashes, has not ended at `timeoutMs`, runs
  * no test, or leaks.
  *
- * @param file relative to the process's folder
+ * @param file relative to `cwd`
  */
 export async function runTestFile(file: string, options: TestFileOptions): Promise<Outcome> {
-  const { testProcess, timeoutMs, signal } = options;
+  const { testProcess, cwd, timeoutMs, signal } = options;
   if (signal.aborted) return { name: file, cases: [failure("interrupted")], output: "", durationMs: 0 };
   const startedAt = performance.now();
   const cases: TestCase[] = [];
@@ -35,10 +36,10 @@ export async function runTestFile(file: string, options: TestFileOptions): Promi
     options.onTest?.(test);
   });
   collectNestedSkips(parser, cases);
-  const ended = await testProcess.run(file, { timeoutMs, signal, onStdout: (text) => void parser.write(text) });
+  const ended = await testProcess.run(cwd, file, { timeoutMs, signal, onStdout: (text) => void parser.write(text) });
   parser.end();
 
-  const problems = [...exitProblems(ended, cases, timeoutMs), ...ended.leaks, ...removeFixtures(testProcess.cwd, file)];
+  const problems = [...exitProblems(ended, cases, timeoutMs), ...ended.leaks, ...removeFixtures(cwd, file)];
   cases.push(...problems.map(failure));
   const output = cases.some(({ result }) => result === "failed") ? [ended.output, ...problems].join("\n# ") : "";
   if (options.logFile !== undefined) {

@@ -31,12 +31,8 @@ export function stepsOf(suite: Suite): Step[] {
 }
 
 /** It starts with the first file that it is given. */
-export function processFor({ suite: { folder = ".", hasOwnNetwork = false }, sharesProcess }: Step): TestProcess {
-  return new TestProcess({
-    cwd: join(top, folder),
-    isShared: sharesProcess,
-    hasOwnNetwork: hasOwnNetwork && hasNetworks,
-  });
+export function processFor({ suite: { hasOwnNetwork = false }, sharesProcess }: Step): TestProcess {
+  return new TestProcess({ isShared: sharesProcess, hasOwnNetwork: hasOwnNetwork && hasNetworks });
 }
 
 export async function runStep({ name, suite }: Step, testProcess: TestProcess, signal: AbortSignal): Promise<Outcome> {
@@ -52,6 +48,7 @@ export async function runStep({ name, suite }: Step, testProcess: TestProcess, s
   const { folder = "." } = suite;
   const outcome = await runTestFile(relative(folder, name), {
     testProcess,
+    cwd: join(top, folder),
     timeoutMs,
     signal,
     logFile: suite.tier === "long" ? join(top, ".test-results/logs", `${name}.tap`) : undefined,

@@ -1,6 +1,6 @@
 // The manifest of test suites. The runner and the nx targets are derived from it.
 import { globSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { workspacePackages, type WorkspacePackage } from "../lint/packages.js";
 import type { Requirement } from "./requirements.ts";
 import { containerFiles, slowFiles } from "./slow-files.ts";
@@ -30,7 +30,7 @@ export interface Suite {
   readonly cores: number | "all";
   /** Files with the same lane never overlap. */
   readonly lane?: string;
-  /** Its files run one after another in one process, so they must leave no global state behind. */
+  /** Its files run one after another in the process of their lane, so they must leave no global state behind. */
   readonly sharesProcess?: boolean;
   /** Each file gets a network namespace. Where the runner cannot make one, the file runs alone. */
   readonly hasOwnNetwork?: boolean;
@@ -67,8 +67,17 @@ function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suit
     },
   ];
   return [
-    // Three run on two cores, since each waits for its disk and its timers now and then.
-    { ...common, name: `unit ${name}`, tier: "quick", files: all, except: [...containers, ...slow], cores: 0.6 },
+    {
+      ...common,
+      name: `unit ${name}`,
+      tier: "quick",
+      files: all,
+      except: [...containers, ...slow],
+      // Three run on two cores, since each waits for its disk and its timers now and then.
+      cores: 0.6,
+      // The packages of one folder import much the same modules, which their process then loads and compiles once.
+      lane: dirname(folder),
+    },
     ...later.filter(({ files }) => files.length > 0),
   ];
 }

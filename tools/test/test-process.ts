@@ -14,7 +14,6 @@ const defaultLeakGraceMs = 15_000;
 const hostExitMs = 15_000;
 
 export interface TestProcessOptions {
-  readonly cwd: string;
   /** Runs the files in host/main.ts, which takes one after another. Otherwise a file is the process's main module. */
   readonly isShared?: boolean;
   readonly hasOwnNetwork?: boolean;
@@ -41,13 +40,9 @@ export class TestProcess {
     this.#options = options;
   }
 
-  get cwd(): string {
-    return this.#options.cwd;
-  }
-
   /** @param file relative to `cwd` */
-  async run(file: string, wait: WaitOptions): Promise<FileResult> {
-    const request: FileRequest = { file, timeoutMs: wait.timeoutMs };
+  async run(cwd: string, file: string, wait: WaitOptions): Promise<FileResult> {
+    const request: FileRequest = { cwd, file, timeoutMs: wait.timeoutMs };
     this.#running ??= this.#start(request);
     const { group, leakCheck } = this.#running;
     group.send(`${JSON.stringify(request)}\n`);
@@ -68,8 +63,8 @@ export class TestProcess {
     return leaks;
   }
 
-  #start({ file, timeoutMs }: FileRequest): Running {
-    const { cwd, isShared = false, hasOwnNetwork = false } = this.#options;
+  #start({ cwd, file, timeoutMs }: FileRequest): Running {
+    const { isShared = false, hasOwnNetwork = false } = this.#options;
     const leakCheck = new LeakCheck();
     const env = {
       ...leakCheck.env,

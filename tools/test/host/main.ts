@@ -8,8 +8,9 @@ import { startFileTest } from "./file-test.ts";
 import { readyLine, requestDescriptor, type FileRequest } from "./protocol.ts";
 
 /** @returns whether the file has passed */
-async function runFile({ file, timeoutMs }: FileRequest): Promise<boolean> {
-  const [folder, variables] = [process.cwd(), { ...process.env }];
+async function runFile({ cwd, file, timeoutMs }: FileRequest): Promise<boolean> {
+  const variables = { ...process.env };
+  process.chdir(cwd);
   process.argv[1] = resolve(file);
   const test = startFileTest(file, timeoutMs);
   const onUncaught = (error: Error): void => {
@@ -29,7 +30,7 @@ async function runFile({ file, timeoutMs }: FileRequest): Promise<boolean> {
   // A test waits for something that can no longer happen.
   if (test.results === undefined) test.endAll();
   process.off("uncaughtException", onUncaught).off("exit", onExit);
-  process.chdir(folder);
+  process.chdir(cwd);
   restoreEnvironment(variables);
   return test.results?.ok === true && !process.exitCode;
 }

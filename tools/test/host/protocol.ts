@@ -3,6 +3,8 @@
 export const requestDescriptor = 3;
 
 export interface FileRequest {
+  readonly cwd: string;
+  /** Relative to `cwd`. */
   readonly file: string;
   readonly timeoutMs: number;
 }
