@@ -17,6 +17,8 @@ export interface Step extends Job {
 }
 
 const hasNetworks = canMakeNetworks();
+/** The linter and the type checker are Go programs that keep most of what they allocate, and each has one core. */
+const goSettings = { GOMAXPROCS: "1", GOGC: "400" };
 
 export function stepsOf(suite: Suite): Step[] {
   const names = suite.command === undefined ? filesOf(suite) : [suite.name];
@@ -39,7 +41,7 @@ export async function runStep({ name, suite }: Step, testProcess: TestProcess, s
   const timeoutMs = suite.timeoutMinutes * 60_000;
   if (suite.command !== undefined) {
     const startedAt = performance.now();
-    const env = { PATH: [join(top, "node_modules/.bin"), process.env["PATH"]].join(delimiter) };
+    const env = { PATH: [join(top, "node_modules/.bin"), process.env["PATH"]].join(delimiter), ...goSettings };
     const { exitCode, output } = await runGroup(["sh", "-c", suite.command], { cwd: top, env, timeoutMs, signal });
     const durationMs = performance.now() - startedAt;
     const result = exitCode === 0 ? "passed" : "failed";

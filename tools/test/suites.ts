@@ -73,8 +73,8 @@ function suitesOfPackage({ folder, manifest: { name } }: WorkspacePackage): Suit
       tier: "quick",
       files: all,
       except: [...containers, ...slow],
-      // Three run on two cores, since each waits for its disk and its timers now and then.
-      cores: 0.6,
+      // Four run on two cores, since each waits for its disk and its timers now and then.
+      cores: 0.5,
       // The packages of one folder import much the same modules, which their process then loads and compiles once.
       lane: dirname(folder),
     },
