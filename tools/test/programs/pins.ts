@@ -26,6 +26,8 @@ export type Source =
   | { readonly kind: "checkout"; readonly url: string; readonly tag: string };
 
 const go = (module: string, main = "."): GoProgram => ({ kind: "go", module, main });
+/** With Go 1.27, x/net v0.54.0 lacks a constant that gRPC uses. */
+const withLaterNet = (program: GoProgram): GoProgram => ({ ...program, replace: ["golang.org/x/net@v0.58.0"] });
 const moduleFile = (module: string, path: string): Source => ({ kind: "module-file", module, path });
 
 const csi = "github.com/kubernetes-csi";
@@ -70,10 +72,10 @@ export const pins: Readonly<Record<string, Source>> = {
     "cmd/csi-node-driver-registrar",
   ),
   "csi-provisioner": go(`${csi}/external-provisioner/v6@v6.3.0`, "cmd/csi-provisioner"),
-  "csi-attacher": go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher"),
+  "csi-attacher": withLaterNet(go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher")),
   "csi-resizer": go(`${csi}/external-resizer/v2@v2.2.0`, "cmd/csi-resizer"),
-  "csi-snapshotter": go(snapshotter, "cmd/csi-snapshotter"),
-  "snapshot-controller": go(snapshotter, "cmd/snapshot-controller"),
+  "csi-snapshotter": withLaterNet(go(snapshotter, "cmd/csi-snapshotter")),
+  "snapshot-controller": withLaterNet(go(snapshotter, "cmd/snapshot-controller")),
   "snapshot-manifests": moduleFile(snapshotter, "deploy/kubernetes"),
   "snapshot-crds": moduleFile(`${csi}/external-snapshotter/client/v8@v8.6.0`, "config/crd"),
 
