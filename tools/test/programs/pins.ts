@@ -26,13 +26,19 @@ export type Source =
   | { readonly kind: "checkout"; readonly url: string; readonly tag: string };
 
 const go = (module: string, main = "."): GoProgram => ({ kind: "go", module, main });
-/** With Go 1.27, x/net v0.54.0 lacks a constant that gRPC uses. */
-const withLaterNet = (program: GoProgram): GoProgram => ({ ...program, replace: ["golang.org/x/net@v0.58.0"] });
 const moduleFile = (module: string, path: string): Source => ({ kind: "module-file", module, path });
 
 const csi = "github.com/kubernetes-csi";
 const cloudNativePg = "github.com/cloudnative-pg/cloudnative-pg@v1.30.0";
 const snapshotter = `${csi}/external-snapshotter/v8@v8.6.0`;
+const snapshotClient = `${csi}/external-snapshotter/client/v8@v8.6.0`;
+/** With Go 1.27, x/net v0.54.0 lacks a constant that gRPC uses. */
+const laterNet = "golang.org/x/net@v0.58.0";
+/** The client in its go.mod lacks packages. Go would take the latest, which needs other Kubernetes libraries. */
+const snapshotProgram = (main: string): GoProgram => ({
+  ...go(snapshotter, main),
+  replace: [laterNet, snapshotClient],
+});
 const velero = "github.com/vmware-tanzu/velero@v1.18.3";
 const veleroAws = "github.com/vmware-tanzu/velero-plugin-for-aws@v1.14.3";
 const flannel = "github.com/flannel-io/flannel@v0.28.11";
@@ -72,12 +78,12 @@ export const pins: Readonly<Record<string, Source>> = {
     "cmd/csi-node-driver-registrar",
   ),
   "csi-provisioner": go(`${csi}/external-provisioner/v6@v6.3.0`, "cmd/csi-provisioner"),
-  "csi-attacher": withLaterNet(go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher")),
+  "csi-attacher": { ...go(`${csi}/external-attacher/v4@v4.12.0`, "cmd/csi-attacher"), replace: [laterNet] },
   "csi-resizer": go(`${csi}/external-resizer/v2@v2.2.0`, "cmd/csi-resizer"),
-  "csi-snapshotter": withLaterNet(go(snapshotter, "cmd/csi-snapshotter")),
-  "snapshot-controller": withLaterNet(go(snapshotter, "cmd/snapshot-controller")),
+  "csi-snapshotter": snapshotProgram("cmd/csi-snapshotter"),
+  "snapshot-controller": snapshotProgram("cmd/snapshot-controller"),
   "snapshot-manifests": moduleFile(snapshotter, "deploy/kubernetes"),
-  "snapshot-crds": moduleFile(`${csi}/external-snapshotter/client/v8@v8.6.0`, "config/crd"),
+  "snapshot-crds": moduleFile(snapshotClient, "config/crd"),
 
   livenessprobe: go(`${csi}/livenessprobe@v1.1.1-0.20261123145223-11bc0d8e45f8`, "cmd/livenessprobe"),
   "seaweedfs-csi-driver": seaweedCsi("seaweedfs-csi-driver"),
