@@ -31,6 +31,7 @@ export {
   wireGuardPackage,
   workerPackages,
 } from "./system-packages.ts";
+export { signalGroup } from "./process-group.ts";
 export { cniPluginDirs, findCniPluginDir, findStaticBusybox } from "./system-files.ts";
 export type { SystemPackage } from "./system-packages.ts";
 export {

@@ -1,5 +1,6 @@
 // Runs a credential plugin: the request is its standard input, and the response its standard output. Its standard error
 // is discarded, because nothing tells a diagnostic from a password there.
+import { signalGroup } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import type { ProviderConfig } from "./provider-config.ts";
 
@@ -21,11 +22,7 @@ export function runPlugin(
   const abandon = (reason: string): void => {
     reject(new Error(reason));
     child.stdout.destroy();
-    try {
-      if (child.pid !== undefined) platform.process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // The group has exited.
-    }
+    signalGroup(platform, child.pid, "SIGKILL");
   };
   const timer = platform.timers.after(timeoutMs, () => abandon(`it did not finish within ${timeoutMs / 1000} s`));
   const chunks: Buffer[] = [];

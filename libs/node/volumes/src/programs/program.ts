@@ -1,7 +1,7 @@
 // A program that works on a volume's files. A disk that hangs can make it unkillable, so an abort does not wait for its exit.
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { commandPath } from "@triarch/machine";
+import { commandPath, signalGroup } from "@triarch/machine";
 import type { Platform } from "@triarch/platform";
 import { VolumeError } from "./volume-error.ts";
 
@@ -17,6 +17,12 @@ export interface ProgramOptions {
   readonly errorTextOf?: (line: string) => string;
 }
 
+/**
+ * If it is killed while it starts, its child misses `--die-with-parent`, and hangs or runs on (bubblewrap issue 633).
+ * So it leads a process group, which is killed whole.
+ */
+export const sandboxProgram = "bwrap";
+
 const stderrLengthMax = 1_000;
 const outputBytesMax = 64 * 2 ** 20;
 
@@ -26,7 +32,9 @@ export class Program implements Disposable {
   static readonly readySignal = "echo >&2";
   readonly stdin: Writable;
   readonly stdout: Readable;
+  readonly #platform: Platform;
   readonly #child: ChildProcessWithoutNullStreams;
+  readonly #leadsGroup: boolean;
   readonly #options: ProgramOptions;
   readonly #exit = Promise.withResolvers<number>();
   readonly #ready = Promise.withResolvers<void>();
@@ -34,9 +42,15 @@ export class Program implements Disposable {
 
   constructor(platform: Platform, [file, ...args]: Command, options: ProgramOptions) {
     options.signal.throwIfAborted();
+    this.#platform = platform;
     this.#options = options;
+    this.#leadsGroup = [file, ...args].includes(sandboxProgram);
     const env = { PATH: commandPath({ platform }), LC_ALL: "C", TZ: "UTC", ...options.env };
-    const child = platform.programs.spawn(file, args, { stdio: ["pipe", "pipe", "pipe"], env });
+    const child = platform.programs.spawn(file, args, {
+      stdio: ["pipe", "pipe", "pipe"],
+      env,
+      detached: this.#leadsGroup,
+    });
     this.#child = child;
     this.stdin = child.stdin.on("error", () => undefined); // Its exit code says why it has stopped reading.
     this.stdout = child.stdout.on("error", () => undefined);
@@ -88,7 +102,12 @@ export class Program implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (this.#child.pid !== undefined) this.#child.kill("SIGKILL");
+    const { pid, exitCode, signalCode } = this.#child;
+    // After its exit, the id can be another process's.
+    if (pid !== undefined && exitCode === null && signalCode === null) {
+      if (this.#leadsGroup) signalGroup(this.#platform, pid, "SIGKILL");
+      else this.#child.kill("SIGKILL");
+    }
     this.stdin.destroy();
     this.stdout.destroy();
   }

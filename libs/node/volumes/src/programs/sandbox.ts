@@ -1,7 +1,7 @@
 // A volume's files are a tenant's input. While a program of root walks them, the tenant can replace a folder by a link to
 // anywhere. So each such program gets a root of its own, with the system's programs and the folders that it works on, and
 // without /proc, /dev or /etc.
-import type { Command } from "./program.ts";
+import { sandboxProgram, type Command } from "./program.ts";
 
 export interface Confinement {
   /** The folders that the program sees, by the path at which it sees them. */
@@ -17,7 +17,7 @@ export function confined({ writable = {}, readOnly = {}, hidden = [] }: Confinem
   const binds = (flag: string, folders: Readonly<Record<string, string>>): string[] =>
     Object.entries(folders).flatMap(([inside, outside]) => [flag, outside, inside]);
   return [
-    "bwrap",
+    sandboxProgram,
     // The namespace of process ids ends every child with the program, and the program with its caller.
     ...["--die-with-parent", "--unshare-pid", "--cap-add", "ALL", "--chdir", "/", "--dir", "/tmp"],
     ...systemFolders.flatMap((folder) => ["--ro-bind-try", folder, folder]),

@@ -28,6 +28,7 @@ export class Child extends EventEmitter {
   });
   readonly stdout = new Readable({ read: () => undefined });
   readonly stderr = new Readable({ read: () => undefined });
+  exitCode: number | null = null;
   signalCode: NodeJS.Signals | null = null;
   readonly #task: Task;
   readonly #process: SimulatedProcess | undefined;
@@ -92,6 +93,7 @@ export class Child extends EventEmitter {
 
   /** The pipes end before "close". */
   #finish(report: () => void, code: number | null, signal: NodeJS.Signals | null): void {
+    this.exitCode = code;
     this.signalCode = signal;
     this.stdout.push(null);
     this.stderr.push(null);

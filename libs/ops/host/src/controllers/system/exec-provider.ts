@@ -2,7 +2,7 @@
 // and passes values in the environment, so a user who can write the object cannot choose what runs on a server.
 import { join } from "node:path";
 import { decodeText, isFileName } from "@triarch/base";
-import { commandPath } from "@triarch/machine";
+import { commandPath, signalGroup } from "@triarch/machine";
 import { isCode, messageOf, OperationError, printable } from "@triarch/reporting";
 import type { Platform } from "@triarch/platform";
 import type { ExecProviderOptions, AgentProvider } from "../pools/agent-provider.ts";
@@ -108,12 +108,4 @@ function startFailure(error: Error): string {
 function lastWords(stderr: string): string {
   const redacted = stderr.replace(/triarch1:[\w:.]+/g, "[token]").trim();
   return redacted === "" ? "" : `: ${printable(redacted.slice(-messageLengthMax).replace(/\s+/g, " "))}`;
-}
-
-function signalGroup(platform: Platform, pid: number | undefined, name: "SIGTERM" | "SIGKILL"): void {
-  try {
-    if (pid !== undefined) platform.process.kill(-pid, name);
-  } catch (error) {
-    if (!isCode(error, "ESRCH")) throw error;
-  }
 }
