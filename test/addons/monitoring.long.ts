@@ -124,7 +124,8 @@ t.test("Prometheus in a pod", { skip, timeout: 1_200_000 }, async (t) => {
     t.equal(await valueOf("sum(etcd_server_is_leader)"), 1);
     t.equal(await valueOf('min(apiserver_resource_objects{resource="nodes"})'), 2);
     t.equal(await valueOf("count(kubernetes_build_info)"), 13);
-    t.equal(await valueOf("sum(scrape_samples_scraped == bool 0) < bool 3"), 1, "at most the probes are empty");
+    const empty = 'scrape_samples_scraped{metrics_path!="/metrics/probes",job!="triarch-problems"} == 0';
+    t.same(await prometheus.query(empty), [], "only a node without probes and a server without problems are empty");
   });
 
   await t.test("dashboards have data", { ...options, skip: skipPanels }, async (t) => {
@@ -160,6 +161,7 @@ t.test("Prometheus in a pod", { skip, timeout: 1_200_000 }, async (t) => {
     };
     await until("m3 to be not ready", waitMs, isListedAsNotReady);
     t.equal(await valueOf('count(up{job="etcd"} == 0)'), 1);
+    t.ok(await valueOf('count(triarch_problems{job="triarch-problems"} > 0)'), "the others report the problem");
     await cluster.mustTriarch(["member", "remove", "m3", "--delete-data"]);
     t.ok(
       await until("two targets", waitMs, async () => {
