@@ -1,17 +1,18 @@
 // The end of a confined program.
-import { spawnSync } from "node:child_process";
 import t from "tap";
 import { systemPlatform as platform } from "@triarch/platform";
 import { waitFor } from "@triarch/test-support";
 import { Program } from "../src/programs/program.ts";
 import { confined, inBackground } from "../src/programs/sandbox.ts";
-import { isolate, signal } from "./support/test-pool.ts";
+import { isolate, sh, signal } from "./support/test-pool.ts";
 
 const skip = isolate(import.meta.filename);
 
 t.test("a sandbox that is killed at any moment of its start leaves no process", { skip }, async (t) => {
   const seconds = `600.${process.pid}`;
-  const left = () => spawnSync("pgrep", ["-f", `sleep ${seconds}`], { encoding: "utf8" }).stdout.match(/\d+/g) ?? [];
+  // As a pattern, it does not match the search's own command line.
+  const search = 'grep -las "600[.]$1" /proc/[0-9]*/cmdline || true';
+  const left = () => sh(search, String(process.pid)).match(/\d+/g) ?? [];
   t.teardown(() => left().forEach((pid) => process.kill(Number(pid), "SIGKILL")));
   const command = confined({}, ["sleep", seconds]);
   const cell = new Int32Array(new SharedArrayBuffer(4));
