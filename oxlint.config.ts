@@ -21,7 +21,7 @@ const unsimulatedFiles = [
   "libs/ops/{console,drill}/src/**",
   "libs/ops/supervisor/src/faults/*",
   "libs/ops/supervisor/src/processes/ps.ts",
-  "libs/node/cri/src/*.ts",
+  "libs/node/cri/src/{*,pod-connections/*}.ts",
   "libs/system/grpc/src/{server,socket-client}.ts",
   "libs/system/platform/src/**",
   "libs/system/machine/src/{containerd,docker-engine,local-image,system-packages}.ts",

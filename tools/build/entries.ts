@@ -15,6 +15,7 @@ export const programEntries: Readonly<Record<string, string>> = {
   "password-worker": "libs/store/etcd-server/src/auth/password-worker.ts",
   "transfer-worker": "libs/ops/backups/src/storage/transfer-worker.ts",
   "verify-worker": "libs/store/etcd-server/src/snapshot/verify-worker.ts",
+  "pod-socket-worker": "libs/node/cri/src/pod-connections/socket-worker.ts",
   "file-helper": "apps/kubelet/src/volumes/isolation/file-helper.ts",
 };
 

@@ -4,7 +4,7 @@ export * from "./node-runtime.ts";
 export * from "./log-limits.ts";
 export * from "./image-store.ts";
 export { keepingLastOutput } from "./last-output.ts";
-export { connectInPod } from "./pod-connections.ts";
+export { connectInPod } from "./pod-connections/connect.ts";
 export { LinkedLogs } from "./logs/linked-logs.ts";
 export { LogLayout, rotatedFile } from "./logs/log-layout.ts";
 export { logSizeBytes, rotatedLogs } from "./logs/log-generations.ts";
