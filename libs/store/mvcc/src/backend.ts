@@ -18,6 +18,8 @@ export interface RowBackend {
    * @param from the caller needs no row before this key
    */
   rows(from?: Uint8Array): AsyncIterable<readonly Row[]>;
+  /** For damage that only the store can see. @returns the error to throw */
+  reportDamage(detail: string): Error;
 }
 
 /** Yields to the event loop, typically through `setImmediate`. Long tasks call it between bounded slices. */
@@ -33,6 +35,10 @@ export class MemoryBackend implements RowBackend {
 
   getSync(key: Uint8Array): Uint8Array | undefined {
     return this.#rows.get(toByteString(key));
+  }
+
+  reportDamage(detail: string): Error {
+    return new Error(detail);
   }
 
   write(batch: { readonly puts?: readonly Row[]; readonly deletes?: readonly Uint8Array[] }): void {

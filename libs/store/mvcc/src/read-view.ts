@@ -3,7 +3,7 @@
  *
  * Invariant: every revision in the key index that is not a tombstone has its row in the overlay or in the backend.
  */
-import { assert, assertDefined, type ByteString } from "@triarch/base";
+import { assert, type ByteString } from "@triarch/base";
 import { KeyValue } from "@triarch/etcd-proto";
 import type { RowBackend } from "./backend.ts";
 import type { KeyVersion } from "./key-history.ts";
@@ -48,7 +48,9 @@ export class RowReader {
 
   #stored(main: number, sub: number): Uint8Array {
     const bytes = this.#backend.getSync(encodeRevisionKey(main, sub));
-    return assertDefined(bytes, `the row of revision ${main}/${sub} is neither in memory nor on disk`);
+    // A damaged key hides its row, so that no checksum is tested.
+    if (bytes === undefined) throw this.#backend.reportDamage(`the row of revision ${main}/${sub} is missing`);
+    return bytes;
   }
 
   /** The overlay's rows by main revision, oldest first. */

@@ -36,6 +36,7 @@ t.test("a HashKV that a snapshot install overtakes is rejected", async (t) => {
   const installed = Promise.withResolvers<void>();
   const slow = {
     getSync: (key: Uint8Array) => backend.getSync(key),
+    reportDamage: (detail: string) => backend.reportDamage(detail),
     async *rows() {
       if (store.rows.backend === slow) await installed.promise;
       yield* backend.rows();

@@ -97,7 +97,7 @@ t.test("the rows that it describes are not requested, and a gap after it is foun
     return backend.rows();
   };
   await t.rejects(
-    reopen({ getSync: (key) => backend.getSync(key), rows }, -1, saved),
+    reopen({ getSync: (key) => backend.getSync(key), rows, reportDamage: Error }, -1, saved),
     /no row between revisions 2 and 4/,
   );
   t.equal(requested?.[7], 3);

@@ -135,6 +135,7 @@ export class LevelStore {
     this.keyRows = {
       getSync: (key) => this.getSync("key", key),
       rows: (from) => this.#iterate("key", undefined, from),
+      reportDamage: (detail) => this.reportDamage(detail),
     };
   }
 
