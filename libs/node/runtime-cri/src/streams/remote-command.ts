@@ -4,7 +4,6 @@ import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import type { CommandEnd, ContainerStreams } from "@triarch/cri";
 import type { SpdyStream } from "@triarch/streaming";
-import { withoutLateInput } from "./late-input.ts";
 import { openSession, textOf } from "./spdy-session.ts";
 
 interface Status {
@@ -36,16 +35,14 @@ export async function runRemoteCommand(url: string, tty: boolean, streams: Conta
   const stdout = wanted.stdout ? open("stdout") : undefined;
   const stderr = wanted.stderr ? open("stderr") : undefined;
   const outputs = [stdout && copyOutput(stdout, streams.stdout), stderr && copyOutput(stderr, streams.stderr)];
-  const sources = [stdout, stderr].filter((source) => source !== undefined);
-  const guarded = (stream: SpdyStream): Writable => withoutLateInput(stream, sources, () => session.isClosing());
-  const input = stdin && guarded(stdin);
   if (tty) {
-    const sizes = guarded(open("resize"));
+    const sizes = open("resize");
     streams.onResize(({ width, height }) => void sizes.write(`${JSON.stringify({ Width: width, Height: height })}\n`));
   }
-  if (input !== undefined) streams.stdin?.pipe(input);
+  // Input that the runtime no longer takes is dropped, so that it does not hold up the client's connection.
+  if (stdin !== undefined) streams.stdin?.pipe(stdin).once("error", () => streams.stdin?.resume());
   const [status] = await Promise.all([result, ...outputs]);
-  if (input !== undefined) streams.stdin?.unpipe(input);
+  if (stdin !== undefined) streams.stdin?.unpipe(stdin);
   session.close();
   return streams.signal.aborted ? { exitCode: 0 } : commandEnd(status);
 }

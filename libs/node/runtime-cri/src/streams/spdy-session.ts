@@ -4,12 +4,10 @@ import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { readPastFailedWrites } from "@triarch/net";
 import { SpdyConnection, type SpdyStream } from "@triarch/streaming";
-import { isClosingAtPeer } from "./late-input.ts";
+import { dropLateInput } from "./late-input.ts";
 
 export interface SpdySession {
   open(headers: Readonly<Record<string, string>>): SpdyStream;
-  /** Whether the runtime has closed the connection, and output is still waiting on its side. */
-  isClosing(): Promise<boolean>;
   /** Drops the connection. */
   close(): void;
 }
@@ -21,6 +19,7 @@ const textBytesMax = 16 * 1024;
 export async function openSession(url: string, protocol: string, signal: AbortSignal): Promise<SpdySession> {
   const socket = await upgrade(url, protocol, signal);
   // The runtime closes the connection when the command exits, whether or not it has read all input.
+  dropLateInput(socket);
   readPastFailedWrites(socket);
   const connection = new SpdyConnection({
     transport: socket,
@@ -43,7 +42,6 @@ export async function openSession(url: string, protocol: string, signal: AbortSi
       streams.push(stream);
       return stream;
     },
-    isClosing: () => isClosingAtPeer(socket),
     close,
   };
 }
