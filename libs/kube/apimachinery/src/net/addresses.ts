@@ -1,14 +1,14 @@
 // Validates IP addresses and CIDRs. Forms that programs interpret differently are rejected: leading zeros (octal to
 // some), IPv4-mapped IPv6 addresses, and CIDRs with bits set beyond the prefix.
-import { addressBits, formatIp, type IpFamily, isIpv4, isIpv6 } from "./ip.ts";
+import { addressBits, addressForm, canonicalAddress, formatIp, type IpFamily, isIpv4, isIpv6 } from "./ip.ts";
 
 const ipText = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)";
 const cidrText = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)";
 
 /** Returns the family of an address, or `undefined` if `validIp` rejects it. */
 export function ipFamily(text: string): IpFamily | undefined {
-  if (isIpv4(text)) return "IPv4";
-  return isIpv6(text) && !isMapped(text) ? "IPv6" : undefined;
+  const form = addressForm(text);
+  return form === "mapped" ? undefined : form;
 }
 
 /** Accepts any unambiguous form of an address. */
@@ -39,7 +39,7 @@ export function cidrFamily(text: string): IpFamily | undefined {
 export function validCidr(text: string): readonly string[] {
   const [address = "", bits = "", ...rest] = text.split("/");
   if (cidrFamily(text) === undefined) {
-    if (isIpv6(address) && isMapped(address) && /^(?:0|[1-9]\d{0,2})$/.test(bits) && Number(bits) <= 128) {
+    if (addressForm(address) === "mapped" && /^(?:0|[1-9]\d{0,2})$/.test(bits) && Number(bits) <= 128) {
       return ["must not have an IPv4-mapped IPv6 address"];
     }
     const plain = [withoutLeadingZeros(address), bits.replace(/^0+(?=\d)/, ""), ...rest].join("/");
@@ -69,11 +69,6 @@ export function interfaceAddress(text: string): readonly string[] {
   return canonical === text ? [] : [`must be in canonical form (${JSON.stringify(canonical)})`];
 }
 
-/** Reports whether an address is IPv4-mapped, such as `::ffff:10.0.0.1`. */
-function isMapped(text: string): boolean {
-  return addressBits(text) >> 32n === 0xffffn;
-}
-
 /** `010.0.0.1` -> `10.0.0.1`; groups of IPv6 may begin with zeros. */
 function withoutLeadingZeros(text: string): string {
   const colon = text.lastIndexOf(":") + 1;
@@ -96,17 +91,12 @@ export function ipv6Text(bits: bigint): string {
  * 10.1.2.3. Returns `undefined` if it is malformed.
  */
 export function looseIp(text: string): string | undefined {
-  if (isIpv4(text)) return text;
-  const plain = withoutLeadingZeros(text);
-  if (isIpv4(plain)) return plain;
-  if (!isIpv6(plain)) return undefined;
-  if (!isMapped(plain)) return addressText(plain);
-  return formatIp("IPv4", addressBits(plain));
+  return isIpv4(text) ? text : canonicalAddress(withoutLeadingZeros(text));
 }
 
 export function looseIpFamily(text: string): IpFamily | undefined {
-  const address = looseIp(text);
-  return address === undefined ? undefined : address.includes(":") ? "IPv6" : "IPv4";
+  const form = addressForm(withoutLeadingZeros(text));
+  return form === "mapped" ? "IPv4" : form;
 }
 
 /** Like `looseIp`, for a CIDR. Bits beyond the prefix are kept. */

@@ -19,12 +19,29 @@ export function isIpv4(address: string): boolean {
   return /^[\d.]{7,15}$/.test(address) && ipaddr.IPv4.isValidFourPartDecimal(address);
 }
 
-/** Stricter than the library, as Go is: no zone, no group over four digits, and `::` stands for at least one group. */
 export function isIpv6(address: string): boolean {
-  if (address.length > 45) return false;
+  return ipv6Groups(address) !== undefined;
+}
+
+/** `mapped` is an IPv4 address in IPv6's form, such as `::ffff:10.0.0.1`. @returns undefined for any other string */
+export function addressForm(address: string): IpFamily | "mapped" | undefined {
+  if (isIpv4(address)) return "IPv4";
+  const groups = ipv6Groups(address);
+  if (groups === undefined) return undefined;
+  return groups.findIndex((group) => group !== 0) === 5 && groups[5] === 0xffff ? "mapped" : "IPv6";
+}
+
+/** Stricter than the library, as Go is: no zone, no group over four digits, and `::` stands for at least one group. */
+function ipv6Groups(address: string): readonly number[] | undefined {
+  if (address.length > 45 || !address.includes(":")) return undefined;
   const hex = withHexTail(address);
-  if (!/^[\da-f:]+$/i.test(hex) || /[^:]{5}/.test(hex)) return false;
-  return ipaddr.IPv6.isValid(hex) && (!hex.includes("::") || hex.split(":").filter(Boolean).length < 8);
+  if (!/^[\da-f:]+$/i.test(hex) || /[^:]{5}/.test(hex)) return undefined;
+  if (hex.includes("::") && hex.split(":").filter(Boolean).length >= 8) return undefined;
+  try {
+    return ipaddr.IPv6.parse(hex).parts;
+  } catch {
+    return undefined;
+  }
 }
 
 /** A valid address as a number of 32 or 128 bits. */
@@ -77,7 +94,7 @@ function withHexTail(address: string): string {
 
 /** The one spelling of an address. An IPv4-mapped one is IPv4, as it is to Go. @returns undefined for any other string */
 export function canonicalAddress(address: string): string | undefined {
-  if (!isIpv6(address)) return isIpv4(address) ? address : undefined;
-  const bits = addressBits(address);
-  return bits >> 32n === 0xffffn ? formatIp("IPv4", bits & 0xffffffffn) : formatIp("IPv6", bits);
+  const form = addressForm(address);
+  if (form === undefined) return undefined;
+  return form === "IPv4" ? address : formatIp(form === "mapped" ? "IPv4" : "IPv6", addressBits(address));
 }
