@@ -38,7 +38,7 @@ async function awaitCondition({ call }: TestServer, path: string, type: string, 
   return body;
 }
 
-const definition = (plural: string, kind: string): JsonObject => ({
+const definition = (plural: string, kind: string, schema: JsonObject = {}): JsonObject => ({
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
   metadata: { name: `${plural}.g.example.com` },
@@ -46,7 +46,7 @@ const definition = (plural: string, kind: string): JsonObject => ({
     group: "g.example.com",
     scope: "Namespaced",
     names: { plural, kind },
-    versions: [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } }],
+    versions: [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object", ...schema } } }],
   },
 });
 
@@ -76,6 +76,22 @@ t.test("definitions are established, wait for conflicting names, and are deleted
   await waitFor(async () => (await call("GET", first)).statusCode === 404, { what: "the definition is gone" });
   t.ok(Date.now() - deletedAtMs >= 1_000, "it lingers for a whole second, wherever in a second it was deleted");
   await awaitCondition(server, second, "Established", "True InitialNamesAccepted");
+});
+
+t.test("a large definition frees a name that another one waits for", async (t) => {
+  const server = await startTestServer();
+  t.teardown(() => server.close());
+  const { call } = server;
+  const [first, second] = [`${definitions}/as.g.example.com`, `${definitions}/bs.g.example.com`];
+  await call("POST", definitions, definition("as", "A", { description: "x".repeat(300_000) }));
+  await awaitCondition(server, first, "Established", "True InitialNamesAccepted");
+  await call("POST", definitions, definition("bs", "A"));
+  await awaitCondition(server, second, "NamesAccepted", "False KindConflict");
+
+  await call("DELETE", first);
+  t.match(await awaitCondition(server, second, "Established", "True InitialNamesAccepted"), {
+    status: { acceptedNames: { kind: "A" } },
+  });
 });
 
 t.test("a flow schema is dangling while its priority level is missing", async (t) => {

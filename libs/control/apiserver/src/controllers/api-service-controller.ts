@@ -19,7 +19,7 @@ import { readDeleteOptions } from "../registry/delete-options.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { EncodedObject } from "@triarch/api-storage";
 import { endpointSlicesOf, sliceServiceLabel } from "../tunnel/service-resolver.ts";
-import { isOfDefinition, serves } from "./custom-api-services.ts";
+import { groupOfDefinition, isOfDefinition, serves } from "./custom-api-services.ts";
 import { type ObjectController, startObjectController } from "./object-controller.ts";
 import { ignoreNotFound, writeOwn } from "./write-own.ts";
 
@@ -63,7 +63,7 @@ export function apiServiceController(registry: Registry, logger: Logger, discove
       { resource: slices, concerns: (object, slice) => isBehind(object, slice.namespace, serviceOf(slice)) },
       {
         resource: definitions,
-        concerns: (object, other) => isOfDefinition(object) && groupOf(object) === groupOf(other.object()),
+        concerns: (object, other) => isOfDefinition(object) && groupOf(object) === groupOfDefinition(other.name),
       },
     ],
     reconcile: async (apiService) => {

@@ -29,3 +29,8 @@ export function serves(definition: JsonObject, apiService: JsonObject): boolean 
     version["served"] === true && textAt(version, "name") === textAt(spec, "version");
   return textAt(own, "group") === textAt(spec, "group") && listAt(own, "versions").filter(isObject).some(isServed);
 }
+
+/** A definition is named `PLURAL.GROUP`, so its group is known without parsing its schemas. */
+export function groupOfDefinition(name: string): string {
+  return name.slice(name.indexOf(".") + 1);
+}

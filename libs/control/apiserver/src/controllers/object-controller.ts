@@ -7,10 +7,12 @@ import { type Logger, type Registry, workQueueMetrics, type WorkQueueMetrics } f
 import {
   type EncodedObject,
   followResource,
+  objectInStages,
   type ResourceFollower,
   type ResourceStore,
   type WatchEvent,
 } from "@triarch/api-storage";
+import { pauseWhenDue, runStages } from "../request/pause.ts";
 
 export interface ObjectControllerOptions {
   readonly store: ResourceStore;
@@ -70,7 +72,9 @@ class QueueController implements ObjectController {
     this.#followers.push(followResource(store, resource, (event) => this.#onOwn(event), { platform: this.#platform }));
     for (const { resource: cause, concerns } of causes) {
       const onCause = (event: WatchEvent & { readonly kind: "object" }): void => {
-        for (const [name, object] of this.#objects) if (concerns(object.object(), event.object)) this.#add(name);
+        // An object's own change has queued it, and it is decoded in slices there.
+        for (const [name, object] of this.#objects)
+          if (object !== event.object && concerns(object.object(), event.object)) this.#add(name);
       };
       this.#followers.push(followResource(store, cause, onCause, { platform: this.#platform }));
     }
@@ -119,7 +123,7 @@ class QueueController implements ObjectController {
   async #reconcile(name: string, object: EncodedObject): Promise<number | undefined> {
     const { resource, logger, reconcile } = this.#options;
     try {
-      return await reconcile(object.object());
+      return await reconcile(await runStages(objectInStages(object), pauseWhenDue(this.#platform)));
     } catch (error) {
       if (this.#closed) return undefined;
       logger.warn({ resource: resource.resource, name, error }, "failed to update an object's status");

@@ -1,6 +1,6 @@
 // The statuses that the API server maintains itself: accepted names of CustomResourceDefinitions, dangling flow
 // schemas, unavailable aggregated APIs and the default ServiceCIDR. The field managers match kube-apiserver's.
-import { isReadable } from "@triarch/api-storage";
+import { type EncodedObject, isReadable } from "@triarch/api-storage";
 import {
   acceptNames,
   apiVersionOf,
@@ -33,7 +33,7 @@ import { readDeleteOptions } from "../registry/delete-options.ts";
 import type { Registry } from "../registry/registry.ts";
 import { storedResource } from "../resources/stored-version.ts";
 import { apiServiceController } from "./api-service-controller.ts";
-import { registerVersions } from "./custom-api-services.ts";
+import { groupOfDefinition, registerVersions } from "./custom-api-services.ts";
 import { type ObjectController, startObjectController } from "./object-controller.ts";
 import { ignoreNotFound, writeOwn as write } from "./write-own.ts";
 
@@ -43,6 +43,7 @@ const definitionLingerMs = 1_000;
 const timestampResolutionMs = 1_000;
 /** How often objects that finalizers still hold are checked. */
 const remainingObjectsMs = 1_000;
+const parsedCauseBytesMax = 256 * 1024;
 const noQuery = new URLSearchParams();
 const flowControlManager = "api-priority-and-fairness-config-consumer-v1";
 const serviceRangeManager = "kubernetes-service-cidr-controller";
@@ -78,7 +79,7 @@ function definitionController(registry: Registry, logger: Logger): ObjectControl
     logger,
     metrics: registry.metrics,
     // A definition that is deleted or renamed may free names for another one.
-    causes: [{ resource, concerns: (object, other) => mayAffectNames(object, other.object()) }],
+    causes: [{ resource, concerns: mayFreeNames }],
     reconcile: async (definition) => {
       const meta = objectAt(definition, "metadata") ?? {};
       if (textAt(meta, "deletionTimestamp") !== "") return finishDefinition(registry, resource, definition);
@@ -91,6 +92,12 @@ function definitionController(registry: Registry, logger: Logger): ObjectControl
       return undefined;
     },
   });
+}
+
+/** To parse a large definition at once would hold the thread for longer than to reconcile all of its group. */
+function mayFreeNames(definition: JsonObject, other: EncodedObject): boolean {
+  if (textAt(objectAt(definition, "spec"), "group") !== groupOfDefinition(other.name)) return false;
+  return other.json().length > parsedCauseBytesMax || mayAffectNames(definition, other.object());
 }
 
 /** Names and served versions do not depend on the schemas, which are costly to copy and to compile. */

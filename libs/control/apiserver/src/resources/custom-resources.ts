@@ -73,7 +73,7 @@ export function customResourceLookup(platform: Platform, store: ResourceStore): 
         store,
         definitions,
         ({ type, object }) => {
-          listeners.notify(object.name, type === "DELETED" ? undefined : object.object());
+          listeners.notify(object.name, type === "DELETED" ? undefined : object);
           // Its objects are gone too, so drop their cache. A late request would load it again.
           const gone = type === "DELETED" ? storedCustomResource(object.object()) : undefined;
           if (gone === undefined) return;
@@ -107,11 +107,11 @@ class DefinitionListeners {
     };
   }
 
-  /** @param now undefined if the definition was deleted */
-  notify(name: string, now: JsonObject | undefined): void {
+  /** @param now undefined if the definition was deleted. It is decoded only if a watch depends on it */
+  notify(name: string, now: EncodedObject | undefined): void {
     for (const [definition, listeners] of this.#all) {
       if (textAt(objectAt(definition, "metadata"), "name") !== name) continue;
-      if (now !== undefined && servesSameObjects(definition, now)) continue;
+      if (now !== undefined && servesSameObjects(definition, now.object())) continue;
       this.#all.delete(definition);
       for (const listener of listeners) listener();
     }
