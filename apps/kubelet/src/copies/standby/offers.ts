@@ -96,6 +96,10 @@ export class Offers {
       const offer: Offer = { kind: "offer", id, atMs, state, volumes };
       response.write(frameOf(offer));
       for (const changes of archives) await sendArchive(changes, response, signal);
+    } catch (error) {
+      // On a disk that has just filled up, writes fail and the clones are removed under a running transfer.
+      if (state === "point") this.#requireRoom(members);
+      throw error;
     } finally {
       const cleanUp = platform.timers.timeout(stepTimeoutMs);
       if (!isEmpty) await Promise.allSettled(parts.map(({ outbox }) => outbox.end(cleanUp)));
@@ -121,15 +125,20 @@ export class Offers {
     volumes: Parameters<typeof capture>[1]["volumes"],
     given: AbortSignal,
   ): ReturnType<typeof capture> {
-    const { platform, pools, captures, nodeName } = this.#context;
-    const spaces = members.flatMap(({ home }) => pools.get(home.root)?.space ?? []);
-    if (spaces.some((space) => shortageOf(space) === "critical"))
-      throw new VolumeError("noPoint", `the disk of ${nodeName} has no room for a point; enlarge it, or delete files`);
+    const { platform, captures } = this.#context;
+    this.#requireRoom(members);
     const signal = AbortSignal.any([given, platform.timers.timeout(preparationTimeoutMs)]);
     const claims = members.map(({ kept }) => kept.claim);
     return captures.run(members[0]?.kept.namespace ?? "", signal, () =>
       capture(platform, { volumes, signal, whileStill: (run) => whileStill(this.#context, claims, run, signal) }),
     );
+  }
+
+  #requireRoom(members: readonly Member[]): void {
+    const { pools, nodeName } = this.#context;
+    const spaces = members.flatMap(({ home }) => pools.get(home.root)?.space ?? []);
+    if (spaces.some((space) => shortageOf(space) === "critical"))
+      throw new VolumeError("noPoint", `the disk of ${nodeName} has no room for a point; enlarge it, or delete files`);
   }
 }
 
