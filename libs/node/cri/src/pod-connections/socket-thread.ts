@@ -14,7 +14,7 @@ export class SocketThread {
   #worker: Worker | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** The thread takes about 10 MB, so it starts with the first request and ends after `idleMs` without one. */
+  /** The thread takes about 14 MB, so it starts with the first request and ends after `idleMs` without one. */
   constructor(idleMs: number) {
     this.#idleMs = idleMs;
   }

@@ -2,13 +2,10 @@
 // connection, which discards the output that is still in the runtime's send buffer. The close itself waits behind that
 // output, so the kernel is asked for it right before each write.
 import type { Socket } from "node:net";
+import { readPastFailedWrites } from "@triarch/net";
 import { peerClosedCheck } from "./peer-state.ts";
 
 /** After this call, what is written to the local connection is dropped once its other end has closed. */
 export function dropLateInput(socket: Socket): void {
-  const hasClosed = peerClosedCheck(socket);
-  const write = socket._write.bind(socket);
-  const writev = socket._writev?.bind(socket);
-  socket._write = (chunk, encoding, done) => (hasClosed() ? done() : write(chunk, encoding, done));
-  if (writev !== undefined) socket._writev = (chunks, done) => (hasClosed() ? done() : writev(chunks, done));
+  readPastFailedWrites(socket, peerClosedCheck(socket));
 }

@@ -2,7 +2,6 @@
 import { request as httpRequest } from "node:http";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
-import { readPastFailedWrites } from "@triarch/net";
 import { SpdyConnection, type SpdyStream } from "@triarch/streaming";
 import { dropLateInput } from "./late-input.ts";
 
@@ -20,7 +19,6 @@ export async function openSession(url: string, protocol: string, signal: AbortSi
   const socket = await upgrade(url, protocol, signal);
   // The runtime closes the connection when the command exits, whether or not it has read all input.
   dropLateInput(socket);
-  readPastFailedWrites(socket);
   const connection = new SpdyConnection({
     transport: socket,
     role: "client",

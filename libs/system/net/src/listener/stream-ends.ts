@@ -36,18 +36,23 @@ export function closeWhenSilent(streams: readonly Duplex[], { timers, silenceMs 
 /**
  * Node destroys a socket at its first failed write, with all that the peer had sent before it closed. After this call,
  * such writes are dropped instead, and reading continues to the end.
+ *
+ * @param wouldFail is asked right before each write, which is then not attempted
  */
-export function readPastFailedWrites(stream: Duplex): { readonly hasFailed: boolean } {
+export function readPastFailedWrites(
+  stream: Duplex,
+  wouldFail = (): boolean => false,
+): { readonly hasFailed: boolean } {
   const writes = { hasFailed: false };
+  const isDropped = (): boolean => (writes.hasFailed ||= wouldFail());
   const noting = (done: () => void) => (error?: Error | null) => {
     writes.hasFailed ||= Boolean(error);
     done();
   };
   const write = stream._write.bind(stream);
   const writev = stream._writev?.bind(stream);
-  stream._write = (chunk, encoding, done) => (writes.hasFailed ? done() : write(chunk, encoding, noting(done)));
-  if (writev !== undefined)
-    stream._writev = (chunks, done) => (writes.hasFailed ? done() : writev(chunks, noting(done)));
+  stream._write = (chunk, encoding, done) => (isDropped() ? done() : write(chunk, encoding, noting(done)));
+  if (writev !== undefined) stream._writev = (chunks, done) => (isDropped() ? done() : writev(chunks, noting(done)));
   return writes;
 }
 
