@@ -119,7 +119,7 @@ t.test("from the last release and back", { timeout, skip: await needs(needsLab()
   await healthy(s1, 3);
   await load.progress();
   t.equal(
-    `${await reader.follow(s1, "--check-rollback")}\n`,
+    `${await reader.follow(s1, "--check-rollback")}\n`.replace(/^… Waiting for .*\n/gm, ""),
     reader.take("--check-rollback").sample,
     "an upgrade alone uses nothing new",
   );
