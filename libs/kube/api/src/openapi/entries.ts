@@ -10,7 +10,7 @@ import { componentOf } from "./components.ts";
 import { customSchemas, publishedNode } from "./custom-schemas.ts";
 import { referencedTypes, resourcePaths } from "./operations.ts";
 import { definition, pathItem, v2Definition } from "./v2-document.ts";
-import { definitionEntryMessage, type EncodedChildren, pathEntryMessage, schemaMessage } from "./v2-protobuf.ts";
+import { definitionEntryMessage, namedSchemaParts, pathEntryMessage, schemaMessage } from "./v2-protobuf.ts";
 
 export type OpenApiVersion = "v2" | "v3";
 
@@ -86,36 +86,41 @@ export function* hashInStages(text: string): Stages<string> {
   return hash;
 }
 
-/** Encodes the children first, so that no stage handles more than one node. */
+/** Encodes the children first, each with its name, so that no stage handles more than one node. */
 function* encodeCustomSchema(source: JsonObject, version: OpenApiVersion): Stages<EncodedSchema> {
   const node = publishedNode(source, version === "v2");
   const { properties: _, items, additionalProperties, ...rest } = node;
-  const properties: (readonly [string, EncodedSchema])[] = [];
-  for (const [name, property] of Object.entries(objectAt(node, "properties") ?? {})) {
-    if (isObject(property)) properties.push([name, yield* encodeCustomSchema(property, version)]);
-  }
-  const children = {
-    properties,
-    items: isObject(items) ? yield* encodeCustomSchema(items, version) : undefined,
-    additionalProperties: isObject(additionalProperties)
-      ? yield* encodeCustomSchema(additionalProperties, version)
-      : undefined,
-  };
+  const { fields, propertyParts } = yield* encodeProperties(objectAt(node, "properties"), version);
+  const item = isObject(items) ? yield* encodeCustomSchema(items, version) : undefined;
+  const value = isObject(additionalProperties) ? yield* encodeCustomSchema(additionalProperties, version) : undefined;
   yield;
   const own = typeof additionalProperties === "boolean" ? { ...rest, additionalProperties } : rest;
-  if (version === "v3") return { json: schemaJson(own, children), message: noMessage };
-  const converted = definition(own);
-  return { json: schemaJson(converted, children), message: schemaMessage(converted, children) };
+  const shown = version === "v2" ? definition(own) : own;
+  let members = exactJson(shown).slice(1, -1);
+  if (item !== undefined) members = withMember(members, "items", item.json);
+  if (value !== undefined) members = withMember(members, "additionalProperties", value.json);
+  if (fields !== "") members = withMember(members, "properties", `{${fields}}`);
+  const children = { propertyParts, items: item?.message, additionalProperties: value?.message };
+  return { json: `{${members}}`, message: version === "v2" ? schemaMessage(shown, children) : noMessage };
+}
+
+function* encodeProperties(
+  properties: JsonObject | undefined,
+  version: OpenApiVersion,
+): Stages<{ readonly fields: string; readonly propertyParts: readonly Uint8Array[] }> {
+  let fields = "";
+  const propertyParts: Uint8Array[] = [];
+  for (const name in properties) {
+    const property = properties[name];
+    if (!isObject(property)) continue;
+    const { json, message } = yield* encodeCustomSchema(property, version);
+    fields = withMember(fields, name, json);
+    if (version === "v2") propertyParts.push(...namedSchemaParts(name, message));
+  }
+  return { fields, propertyParts };
 }
 
 /** Concatenates with `+`, which does not copy the children's text. */
-function schemaJson(own: JsonObject, { properties, ...others }: EncodedChildren<EncodedSchema>): string {
-  const append = (members: string, name: string, json: string): string =>
-    `${members}${members === "" ? "" : ","}${JSON.stringify(name)}:${json}`;
-  let members = exactJson(own).slice(1, -1);
-  for (const [name, child] of Object.entries(others)) {
-    if (child !== undefined) members = append(members, name, child.json);
-  }
-  const fields = properties.reduce((text, [name, child]) => append(text, name, child.json), "");
-  return `{${fields === "" ? members : append(members, "properties", `{${fields}}`)}}`;
+function withMember(members: string, name: string, json: string): string {
+  return `${members}${members === "" ? "" : ","}${JSON.stringify(name)}:${json}`;
 }

@@ -4,6 +4,7 @@
 import protobuf from "protobufjs/minimal.js";
 import type { Writer } from "protobufjs/minimal.js";
 import { exactJson, type JsonObject, type JsonValue } from "@triarch/apimachinery";
+import { concatBytes } from "@triarch/base";
 
 type Write = (writer: Writer, number: number, value: JsonValue) => void;
 type Fields = Readonly<Record<string, readonly [number: number, write: Write]>>;
@@ -159,27 +160,33 @@ const infoFields: Fields = { title: [1, text], version: [2, text], description: 
 const documentFields: Fields = { swagger: [1, text], info: [2, message(() => infoFields, 7)] };
 
 function encoded(body: (writer: Writer) => void): Uint8Array {
-  const writer = new protobuf.Writer();
+  const writer = protobuf.Writer.create();
   body(writer);
   return writer.finish();
 }
 
-function bytes(writer: Writer, number: number, value: Uint8Array): void {
-  writer.uint32((number << 3) | delimited).bytes(value);
+/** The pieces of a field whose content is `parts`, to be concatenated. It copies none of them. */
+function fieldParts(number: number, parts: readonly Uint8Array[]): readonly Uint8Array[] {
+  const sizeBytes = parts.reduce((sum, part) => sum + part.length, 0);
+  return [encoded((writer) => writer.uint32((number << 3) | delimited).uint32(sizeBytes)), ...parts];
 }
 
-function namedBytes(writer: Writer, number: number, name: string, value: Uint8Array): void {
-  nested(writer, number, () => {
+/** The pieces of one entry of `Properties` or of `Definitions`. */
+export function namedSchemaParts(name: string, schemaBytes: Uint8Array): readonly Uint8Array[] {
+  const head = encoded((writer) => {
     text(writer, 1, name);
-    bytes(writer, 2, value);
+    writer.uint32((2 << 3) | delimited).uint32(schemaBytes.length);
   });
+  return fieldParts(1, [head, schemaBytes]);
 }
 
-/** The nested schemas of a node, each from `schemaMessage`. */
-export interface EncodedChildren<Encoded> {
-  readonly properties: readonly (readonly [name: string, schema: Encoded])[];
-  readonly items: Encoded | undefined;
-  readonly additionalProperties: Encoded | undefined;
+/** The nested schemas of a node. */
+export interface EncodedChildren {
+  /** From `namedSchemaParts`. */
+  readonly propertyParts: readonly Uint8Array[];
+  /** These are from `schemaMessage`. */
+  readonly items: Uint8Array | undefined;
+  readonly additionalProperties: Uint8Array | undefined;
 }
 
 /**
@@ -187,26 +194,21 @@ export interface EncodedChildren<Encoded> {
  *
  * @param children the encoded fields that were removed from `node`
  */
-export function schemaMessage(
-  node: JsonObject,
-  children?: EncodedChildren<{ readonly message: Uint8Array }>,
-): Uint8Array {
-  return encoded((writer) => {
-    write(writer, node, schemaFields, 31);
-    if (children === undefined) return;
-    const { properties, items, additionalProperties } = children;
-    if (additionalProperties !== undefined) nested(writer, 21, () => bytes(writer, 1, additionalProperties.message));
-    if (items !== undefined) nested(writer, 23, () => bytes(writer, 1, items.message));
-    if (properties.length === 0) return;
-    nested(writer, 25, () => {
-      for (const [name, property] of properties) namedBytes(writer, 1, name, property.message);
-    });
-  });
+export function schemaMessage(node: JsonObject, children?: EncodedChildren): Uint8Array {
+  const own = encoded((writer) => write(writer, node, schemaFields, 31));
+  const { propertyParts = [], items, additionalProperties } = children ?? {};
+  if (propertyParts.length === 0 && items === undefined && additionalProperties === undefined) return own;
+  return concatBytes([
+    own,
+    ...(additionalProperties === undefined ? [] : fieldParts(21, fieldParts(1, [additionalProperties]))),
+    ...(items === undefined ? [] : fieldParts(23, fieldParts(1, [items]))),
+    ...(propertyParts.length === 0 ? [] : fieldParts(25, propertyParts)),
+  ]);
 }
 
 /** One entry of `Definitions`. */
 export function definitionEntryMessage(name: string, schemaBytes: Uint8Array): Uint8Array {
-  return encoded((writer) => namedBytes(writer, 1, name, schemaBytes));
+  return concatBytes(namedSchemaParts(name, schemaBytes));
 }
 
 /** One entry of `Paths`. */
@@ -219,13 +221,9 @@ export function documentMessageParts(
   head: JsonObject,
   entries: { readonly paths: readonly Uint8Array[]; readonly definitions: readonly Uint8Array[] },
 ): readonly Uint8Array[] {
-  const field = (number: number, parts: readonly Uint8Array[]): readonly Uint8Array[] => {
-    const sizeBytes = parts.reduce((sum, part) => sum + part.length, 0);
-    return [encoded((writer) => writer.uint32((number << 3) | delimited).uint32(sizeBytes)), ...parts];
-  };
   return [
     encoded((writer) => write(writer, head, documentFields, 16)),
-    ...field(8, entries.paths),
-    ...field(9, entries.definitions),
+    ...fieldParts(8, entries.paths),
+    ...fieldParts(9, entries.definitions),
   ];
 }
