@@ -39,6 +39,8 @@ export class ValueVisitor {
   }
 
   #leadsOn(node: SchemaNode): boolean {
+    // Most nodes are scalars, for which the cache costs more than the predicate.
+    if ((node.properties ?? node.items ?? node.additionalProperties) === undefined) return this.#isOfInterest(node);
     const known = this.#known.get(node);
     if (known !== undefined) return known;
     const inner = [schemaAt(node, "items"), schemaAt(node, "additionalProperties")];

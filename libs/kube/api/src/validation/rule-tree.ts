@@ -54,12 +54,11 @@ function treeOf(node: SchemaNode, isResource: boolean, structure: SchemaNode): R
     part === undefined || whole === undefined
       ? undefined
       : ruleTreeOf(part, whole["x-kubernetes-embedded-resource"] === true, whole);
-  const fields = new Map(
-    propertiesOf(node).flatMap(([name, child]) => {
-      const tree = inner(child, structure.properties?.[name]);
-      return tree === undefined ? [] : [[name, tree] as const];
-    }),
-  );
+  const fields = new Map<string, RuleTree>();
+  for (const [name, child] of propertiesOf(node)) {
+    const tree = mayHaveRules(child) ? inner(child, structure.properties?.[name]) : undefined;
+    if (tree !== undefined) fields.set(name, tree);
+  }
   const [items, values] = (["items", "additionalProperties"] as const).map((field) =>
     inner(schemaAt(node, field), schemaAt(structure, field)),
   );
