@@ -94,7 +94,7 @@ function definitionController(registry: Registry, logger: Logger): ObjectControl
   });
 }
 
-/** To parse a large definition at once would hold the thread for longer than to reconcile all of its group. */
+/** A large definition is not parsed here, where that cannot pause, so it counts for all of its group. */
 function mayFreeNames(definition: JsonObject, other: EncodedObject): boolean {
   if (textAt(objectAt(definition, "spec"), "group") !== groupOfDefinition(other.name)) return false;
   return other.json().length > parsedCauseBytesMax || mayAffectNames(definition, other.object());
